@@ -136,7 +136,13 @@ let deterministicTargets: [Target] = [
   library(
     "Sources/Storage/KeyValueStore", base + ["NetworkTypes", "ClientProtocol"],
     external: ["CPrefetch"]),
-  library("Sources/Storage/Backups", base + ["EntryFormat", "WriteAheadLog", "KeyValueStore"]),
+  library(
+    "Sources/Storage/Backups",
+    base + ["ClientProtocol", "EntryFormat", "WriteAheadLog", "KeyValueStore"]),
+  library("Sources/Admin/CommandFailures", ["ClientProtocol"]),
+  library(
+    "Sources/Admin/Epochs",
+    base + ["CommandFailures", "KeyValueStore", "Replica", "WriteAheadLog"]),
   library("Sources/API/ClientProtocol", base + ["NetworkTypes"]),
   library("Sources/API/AddressDefinition", base + ["ClientProtocol", "JSONText", "NetworkTypes"]),
   library(
@@ -217,7 +223,8 @@ let ioTargets: [Target] = [
     ],
     external: nio + crypto),
   library(
-    "Sources/Server/HostProbes", base + ["ClientProtocol", "NetworkTypes", "PosixStorage"],
+    "Sources/Server/HostProbes",
+    base + ["ClientProtocol", "NetworkTypes", "PosixStorage", "WriteAheadLog"],
     external: nio),
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
   library("Sources/Server/NodeConfig", base + ["JSONText", "NetworkTypes"], external: ["CYAML"]),
@@ -236,7 +243,8 @@ let ioTargets: [Target] = [
       "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog", "AddressHosting",
       "AddressRuntime", "DurableFiles", "HostProbes", "BlockingWork", "ClientConnections",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
-  library("Sources/Admin/AdminSupport", base + ["ClientProtocol"], external: system),
+  library(
+    "Sources/Admin/AdminSupport", base + ["ClientProtocol", "CommandFailures"], external: system),
   library(
     "Sources/Admin/CommandOutput",
     base + ["AdminSupport", "ClientProtocol", "JSONText", "LineOutput"]),
@@ -245,6 +253,7 @@ let ioTargets: [Target] = [
     base + [
       "AdminSupport", "Backups", "Certificates", "ClientProtocol", "Credentials", "KeyValueStore",
       "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "DurableFiles",
+      "Epochs",
     ], external: system),
   library(
     "Sources/Admin/ClusterAdmin",
@@ -252,7 +261,7 @@ let ioTargets: [Target] = [
       "AdminSupport", "GuardProtocol", "JSONText", "Certificates", "ChildProcesses",
       "ClientProtocol", "ClusterBootstrap", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "AddressGuard",
-      "UnitSupervision", "DurableFiles", "HostProbes",
+      "UnitSupervision", "DurableFiles", "HostProbes", "Epochs",
     ], external: nio + system + ["CProcess"]),
   library(
     "Sources/Admin/ClusterManifest",
@@ -282,7 +291,7 @@ let ioTargets: [Target] = [
       "ClientProtocol", "Benchmark", "CommandOutput",
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
       "KeyValueClient", "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig",
-      "PosixStorage", "WriteAheadLog",
+      "PosixStorage", "WriteAheadLog", "Epochs",
     ], external: arguments + nio + system + ["CBuildInfo", "CCrashReport", "CProcess"]),
   executable(
     "Sources/Commands/vipguard", ["LinuxNetwork", "AddressGuard", "GuardCore", "NetworkTypes"],
@@ -308,8 +317,8 @@ let harnessTargets: [Target] = [
     base + [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
       "ClientServices", "PeerProtocol", "NetworkTypes", "VirtualIP", "Replica", "Faults",
-      "Histories", "Properties", "AddressHosting", "GuardProtocol", "SimulatedHosts",
-      "SimulatedStorage", "Exemptions",
+      "Histories", "Properties", "AddressHosting", "GuardProtocol", "SimulatedHosts", "Backups",
+      "SimulatedStorage", "Exemptions", "CommandFailures", "Epochs",
     ]),
   library(
     "Jepsen-style/Sources/ClusterHarness",
@@ -398,6 +407,7 @@ let testTargets: [Target] = [
     "Tests/BackupsTests",
     base + [
       "ClientProtocol", "KeyValueStore", "WriteAheadLog", "Replica", "Backups", "PosixStorage",
+      "SimulatedStorage",
     ]),
   tests(
     "Tests/PeerSocketsTests", base + ["PeerProtocol", "PeerSockets", "Certificates"],
@@ -428,20 +438,20 @@ let testTargets: [Target] = [
       "PosixStorage", "KeyValueClient", "kvctl", "ServedStore", "ChildProcesses", "Certificates",
       "JSONText", "ClusterAdmin", "ClusterBootstrap", "DataTransfer", "NodeConfig", "Benchmark",
       "CommandSupervision", "AdminSupport", "CommandOutput", "AddressDefinition",
-      "ClusterManifest",
+      "ClusterManifest", "Epochs",
     ], external: arguments),
   tests(
     "Tests/NodeRuntimeTests",
     base + [
       "ClientProtocol", "KeyValueStore", "RaftCore", "WriteAheadLog", "Replica", "PosixStorage",
-      "NodeRuntime", "Backups", "VirtualIP",
+      "NodeRuntime", "VirtualIP",
     ], external: concurrency + log + embedded),
   tests(
     "Tests/QuoinServerTests",
     base + [
       "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
       "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig", "NodeRuntime",
-      "ClusterBootstrap", "AddressHosting", "AddressRuntime", "ClusterHarness",
+      "ClusterBootstrap", "AddressHosting", "AddressRuntime", "ClusterHarness", "PosixStorage",
     ], external: nio + log + embedded),
   tests(
     "Tests/ConformanceTests",
@@ -480,7 +490,7 @@ let testTargets: [Target] = [
     "Jepsen-style/Tests/SimulatedWorldTests",
     base + [
       "ClientProtocol", "WriteAheadLog", "Faults", "Histories", "Properties", "SimulatedWorld",
-      "Replica", "SimulatedStorage", "Exemptions",
+      "Replica", "SimulatedStorage", "Exemptions", "RaftCore",
     ]),
   tests("Jepsen-style/Tests/MutantsTests", ["Mutants"]),
   tests(

@@ -271,7 +271,7 @@ struct HostedPinTests {
   @Test("a forced pin probes first", arguments: [nil, HardwareAddress(bytes: [2, 0, 0, 0, 0, 9])])
   func forced(answer: HardwareAddress?) throws {
     let host = try ScriptedHost { $0.hook = "route" }
-    host.perform(.forcePin(7))
+    host.perform(.forcePin(7, token: nil))
     #expect(host.requests == [.detect, .detect])
     host.reply(.detected(answer))
     guard answer == nil else {
@@ -282,6 +282,48 @@ struct HostedPinTests {
     #expect(host.marker == PinMarker(assignment: record(7)))
     host.report(GuardPin(Term(7), isForced: true))
     #expect(host.events.last == .pinFinished(failure: nil) && host.notices == 0)
+  }
+
+  @Test("a hook gets its assignment's token")
+  func assignedToken() throws {
+    let host = try ScriptedHost { $0.hook = "route" }
+    host.entry.hold = AddressAssignment(
+      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+    host.entry.hold?.token = 9000
+    host.update()
+    host.hold()
+    host.perform(.pin(7))
+    #expect(host.marker == PinMarker(assignment: record(9000)))
+  }
+
+  @Test("an assignment that resumes after a forced pin has a higher token than the pin")
+  func resumedToken() throws {
+    let host = try ScriptedHost { $0.hook = "route" }
+    host.perform(.forcePin(7, token: 9000))
+    host.reply(.detected(nil))
+    host.reply(.claimed(Term(7)))
+    host.report(GuardPin(Term(7), isForced: true))
+    host.finishHook()
+    host.release()
+    host.report(nil)
+    host.finishHook()
+    host.hold(5)
+    host.perform(.pin(5))
+    #expect(host.marker == PinMarker(assignment: record(9001)))
+  }
+
+  @Test("a forced pin reports its hook's token, also after a restart", arguments: [nil, 9000])
+  func forcedToken(token: UInt64?) throws {
+    let host = try ScriptedHost { $0.hook = "route" }
+    host.perform(.forcePin(7, token: token))
+    host.reply(.detected(nil))
+    host.reply(.claimed(Term(7)))
+    #expect(host.marker == PinMarker(assignment: record(token ?? 7)))
+    for _ in 0..<2 {
+      host.report(GuardPin(Term(7), isForced: true))
+      #expect(host.pin == .present(.init(number: 7, isForced: true, token: token)))
+      host.restart()
+    }
   }
 }
 

@@ -74,15 +74,17 @@ final class BackupTests {
     BackupWriter(files, of: NodeID(1), in: Self.cluster)
   }
 
-  private func plan() throws -> BackupPlanner {
-    BackupPlanner(try writer.open(), snapshotInterval: 30, header: writer.header)
+  private func plan(_ writer: BackupWriter<PosixFileSystem>? = nil) throws -> BackupPlanner {
+    guard case .opened(let plan, _, _, _) = try (writer ?? self.writer).open(snapshotInterval: 30)
+    else { throw ReaderError.empty }
+    return plan
   }
 
   /// Simulates a node running during `uptime`, backing up its log every 5 seconds and a snapshot
   /// every 30.
   private func runNode(_ uptime: ClosedRange<Int>, as node: UInt64 = 1, keep: Int = 9) throws {
     let writer = BackupWriter(files, of: NodeID(node), in: Self.cluster)
-    var plan = BackupPlanner(try writer.open(), snapshotInterval: 30, header: writer.header)
+    var plan = try plan(writer)
     for second in uptime where second % 5 == 0 {
       let (store, now, end) = (seconds[second].store, UInt64(second), descriptor(second))
       let applied = seconds[max(uptime.lowerBound, second - 4)...second].flatMap(\.entries)
@@ -91,7 +93,7 @@ final class BackupTests {
       guard plan.beginSnapshot(at: store.appliedIndex, now: now) else { continue }
       plan.didWriteSnapshot(
         try writer.write(store.view(), end, now: now, throttle: { _ in }, canDecode: { _ in true }))
-      try writer.prune(keeping: keep)
+      try writer.prune(BackupJob.Retention(newest: plan.snapshot)) { _ in keep }
     }
   }
 
@@ -220,7 +222,10 @@ final class BackupTests {
     try corrupt("65-ab.1-n1-1-195.snapshot")
     try corrupt("80-ab.1-n1-226-240.log")
     #expect(try restoresCorrectly(70) && restoresCorrectly(97))
-    #expect(throws: ReaderError.damaged(file: "80-ab.1-n1-226-240.log")) {
+    #expect(
+      throws: ReaderError.damaged(
+        file: "80-ab.1-n1-226-240.log", intactUntil: LogTime(milliseconds: 75_999))
+    ) {
       try self.restoresCorrectly(85)
     }
   }
@@ -308,8 +313,40 @@ final class BackupTests {
     try runNode(1...10)
     for (disk, continues) in [(UInt64(1), true), (2, false)] {
       var plan = try plan()
-      _ = plan.entriesToWrite(of: seconds[11].entries, upTo: descriptor(11, disk: disk))
+      _ = plan.compare(
+        with: seconds[11].entries, hashes: [], from: descriptor(10), to: descriptor(11, disk: disk),
+        isCurrent: true)
       #expect(plan.isRestorable == continues)
+    }
+  }
+
+  @Test("backups of an unknown level are neither replayed nor skipped as corrupt")
+  func unknownLevel() throws {
+    try runNode(1...40)
+    var store = seconds[40].store
+    let entry = Entry(
+      position: LogPosition(term: Term(1), index: store.appliedIndex.next),
+      logTime: LogTime(milliseconds: 41_000), payload: .level(FeatureLevel(200)))
+    _ = store.apply(entry)
+    let end = SnapshotDescriptor(
+      position: entry.position, logTime: entry.logTime, membership: descriptor(40).membership,
+      cluster: Self.cluster, stateHash: store.stateHash)
+    let newer = NewerFormatError(feature: "feature level 200")
+    let log = try #require(try writer.write([entry], end, now: 41))
+    #expect(throws: ReaderError.newerFormat(file: log.name, newer)) { try self.state(nil) }
+    #expect(try restoresCorrectly(38))
+    try files.remove(log.name)
+    let snapshot = try writer.write(
+      store.view(), end, now: 41, throttle: { _ in }, canDecode: { _ in true })
+    #expect(throws: ReaderError.newerFormat(file: snapshot.name, newer)) {
+      try BackupReader(self.files).state(at: nil) { name throws(NewerFormatError) in
+        do throws(SnapshotLoader.LoadError) {
+          return try SnapshotLoader.load(name, on: self.files)
+        } catch {
+          if let newer = error.newerFormat { throw newer }
+          return nil
+        }
+      }
     }
   }
 }

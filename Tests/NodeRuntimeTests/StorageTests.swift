@@ -37,7 +37,7 @@ final class MailboxRecorder: Sendable {
   }
   var diskFullReports: [Bool] {
     inputs.withLockedValue { $0 }.compactMap {
-      if case .diskFull(let full) = $0 { full } else { nil }
+      if case .diskFull(let full, _) = $0 { full } else { nil }
     }
   }
 

@@ -1,3 +1,4 @@
+import BinaryCodec
 import PosixStorage
 import RaftTypes
 import TestTraits
@@ -85,6 +86,34 @@ struct LogOnDiskTests {
         if finding.isTrouble { problems += 1 }
       }
       #expect(found == 4 && problems == 0)
+    }
+  }
+
+  @Test("an append that finds no spare does not write a segment of zeros")
+  func noSpare() throws {
+    func bytesWritten() throws -> Int {
+      let text = try PosixFileSystem(root: "/proc/thread-self", access: .readOnly).open("io")
+      let lines = String(decoding: try text.read(4096, at: 0), as: UTF8.self).split(separator: "\n")
+      return try #require(lines.first { $0.hasPrefix("wchar") }.flatMap { Int($0.dropFirst(7)) })
+    }
+    try TemporaryDirectory.use { root in
+      let files = PosixFileSystem(root: root)
+      let options = LogOptions(segmentSize: 1 << 20, reserveSize: 0)
+      let identity = DiskIdentity(
+        cluster: ClusterID(1, epoch: 1), node: NodeID(1), incarnation: DiskIncarnation(1))
+      try WriteAheadLog.format(files, identity, genesis: nil, options)
+      guard
+        case .opened(let log, _) = try WriteAheadLog.open(
+          files, options, renewal: DiskIncarnation(2))
+      else { throw LogError.alreadyFormatted(found: []) }
+      let entry = Entry(
+        position: LogPosition(term: Term(1), index: LogIndex(1)), logTime: .zero,
+        payload: .command([UInt8](repeating: 7, count: 2 << 20)[...]))
+      let before = try bytesWritten()
+      try log.append([entry])
+      #expect(try bytesWritten() - before < 64 << 10)
+      try log.sync()
+      #expect(try LogContents(files).slots == [.entry(entry)])
     }
   }
 }

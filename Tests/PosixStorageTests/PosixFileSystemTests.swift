@@ -149,9 +149,8 @@ struct PosixFileSystemTests {
   @Test("a full device is distinguished from an I/O error")
   func noSpace() throws {
     let files = PosixFileSystem(root: "/dev")
-    #expect(throws: FileSystemError.noSpace(path: "full")) {
-      try files.open("full").write([1], at: 0)
-    }
+    let error = #expect(throws: FileSystemError.self) { try files.open("full").write([1], at: 0) }
+    #expect(error?.shortage != nil)
   }
 
   @Test("a read-only file system refuses to write")

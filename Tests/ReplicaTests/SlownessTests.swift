@@ -157,7 +157,7 @@ struct SlownessTests {
   @Test("a late timer is starvation only if the process uses little CPU time", arguments: [2, 60])
   func busy(cpuPercent: UInt64) {
     var state = replicas[leader].replica.state
-    var host = HostMonitor()
+    var host = HostMonitor(at: state.now)
     host.cpuPercent = cpuPercent
     for _ in 0..<20 { host.timerFired(lateBy: .milliseconds(40), at: state.now) }
     host.runRound(bestSync: nil, bestDelay: .milliseconds(1), &state)

@@ -233,4 +233,36 @@ struct FullDiskTests {
     disk.capacity = .max
     _ = try LogFixtures.write(disk, LogFixtures.snapshot(1, 5), raw: raw)
   }
+
+  @Test("without a spare or the reserve, an append syncs nothing but its segments")
+  func withoutSpare() throws {
+    let disk = try LogFixtures.formatted()
+    disk.capacity = disk.used
+    let log = try LogFixtures.open(disk).log
+    disk.capacity = .max
+    let before = disk.trace.count
+    try log.append([LogFixtures.entry(1, 2, size: 18_000)])
+    #expect(disk.names["reserve"] != nil && disk.names["wal/spare-1.partial"] != nil)
+    #expect(!disk.trace[before...].contains { $0.hasPrefix("sync") || $0.hasPrefix("write") })
+    try log.append([LogFixtures.entry(1, 3, size: 18_000)])
+    try log.sync()
+    #expect(try LogFixtures.recover(disk.afterCrash(.nothing)).entries.count == 3)
+    let job = try #require(log.orderSpare())
+    try job.carryOut(on: disk)
+    #expect(disk.bytes("reserve").contains { $0 != 0 })
+  }
+
+  @Test(
+    "in a shortage that free bytes do not show, the reserve stays free for a snapshot",
+    arguments: [SpaceShortage.inodes, .quota, .fileSize])
+  func otherShortage(shortage: SpaceShortage) throws {
+    let (disk, log) = try LogFixtures.log()
+    let entry = LogFixtures.entry(1, 2, size: 18_000)
+    disk.faults[disk.steps + 1] = .exhausted(shortage, path: "wal")
+    let error = #expect(throws: LogError.self) { try log.append([entry]) }
+    #expect(error?.shortage == shortage)
+    #expect(log.orderSpare() == nil && disk.names["reserve"] == nil)
+    try log.append([entry])
+    #expect(try log.sync() == entry.position && disk.names["reserve"] != nil)
+  }
 }

@@ -63,4 +63,27 @@ struct LogContentsTests {
     _ = try LogFixtures.write(disk, LogFixtures.snapshot(2, 9))
     #expect(try LogContents(disk).last == LogFixtures.position(2, 9))
   }
+
+  private static func level(_ number: UInt8, _ term: UInt64, _ index: UInt64) -> Entry {
+    Entry(
+      position: LogFixtures.position(term, index), logTime: .zero,
+      payload: .level(FeatureLevel(number)))
+  }
+
+  private func newerFormat(on disk: SimulatedDisk) -> String? {
+    let error = #expect(throws: LogError.self) { try LogContents(disk) }
+    return error.flatMap { NewerFormatError($0) }?.finding
+  }
+
+  @Test("a log of an unknown level is rejected, unless a later leader overwrote the level's entry")
+  func unknownLevel() throws {
+    let (disk, log) = try LogFixtures.log()
+    try log.append([LogFixtures.entry(1, 2), Self.level(200, 1, 3), LogFixtures.entry(1, 4)])
+    try log.append([LogFixtures.entry(2, 4)])
+    try log.sync()
+    #expect(newerFormat(on: disk) == "feature level 200 is unknown to this release")
+    try log.append([Self.level(FeatureLevel.newest.number, 3, 3)])
+    try log.sync()
+    #expect(try LogContents(disk).damages.isEmpty)
+  }
 }

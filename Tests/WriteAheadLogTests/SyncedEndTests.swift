@@ -5,7 +5,7 @@ import Testing
 
 @testable import WriteAheadLog
 
-@Suite("The end of the log at a clean stop")
+@Suite("The end of the log when it is idle or stops")
 struct SyncedEndTests {
   private let end = LogFixtures.position(2, 3)
   private let disk: SimulatedDisk
@@ -114,5 +114,48 @@ struct SyncedEndTests {
       incarnation: LogFixtures.identity.incarnation, logEnd: log.last, commit: end.index
     ).write(to: disk)
     #expect(try LogFixtures.recover(disk).lostEnd == nil)
+  }
+
+  @Test("an idle log records its end once, and its own thread does not wait for the disk")
+  func idle() throws {
+    let before = disk.trace.count
+    let written = try #require(try log.writeSyncedEnd())
+    #expect(!disk.trace[before...].contains { $0.hasPrefix("sync") })
+    try written.sync(on: disk)
+    let steps = disk.steps
+    #expect(try log.writeSyncedEnd() == nil && disk.steps == steps)
+    try corrupt(3)
+    #expect(try LogFixtures.recover(disk.afterCrash(.nothing)).possiblyTornFrom == LogIndex(4))
+  }
+
+  @Test("a later record needs no space, and a crash in it leaves earlier writes vouched for")
+  func crashInRecord() throws {
+    try log.writeSyncedEnd()?.sync(on: disk)
+    disk.capacity = disk.used
+    try log.append([LogFixtures.entry(2, 4)])
+    try log.sync()
+    #expect(try log.writeSyncedEnd() != nil)
+    for outcome in [.nothing, .everything, .torn(bytes: 1), .torn(bytes: 10)] as [CrashOutcome] {
+      let recovery = try LogFixtures.recover(disk.afterCrash(outcome))
+      #expect(recovery.lostEnd == nil && recovery.possiblyTornFrom ?? .zero >= LogIndex(4))
+    }
+  }
+
+  @Test("a late sync does not bring back the record of entries that were overwritten")
+  func lateSync() throws {
+    let written = try #require(try log.writeSyncedEnd())
+    try log.append([LogFixtures.entry(1, 3)])
+    try log.sync()
+    try? written.sync(on: disk)
+    #expect(try LogFixtures.recover(disk.afterCrash(.everything)).lostEnd == nil)
+  }
+
+  @Test("a deleted record is written again, and an intact one is not")
+  func deleted() throws {
+    try log.recordSyncedEnd()
+    #expect(try log.restoreSyncedEnd() == nil)
+    try disk.remove("wal/synced")
+    try log.restoreSyncedEnd()?.sync(on: disk)
+    #expect(SyncedEndFile.read(disk.afterCrash(.nothing)) == end)
   }
 }

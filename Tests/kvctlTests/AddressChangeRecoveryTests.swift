@@ -9,6 +9,7 @@ import Testing
 import WriteAheadLog
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import kvctl
 
 @Suite("A plan for machines with other addresses")
@@ -49,9 +50,8 @@ struct AddressChangeRecoveryTests {
   func moved() throws {
     func configured(_ node: UInt64, _ peer: String) throws -> SurvivingReplica {
       var copy = Fixtures.replica(node, [0, 1])
-      copy.configuration = BasicNodeConfiguration(
-        id: node, data: "/d", client: try #require(HostPort("10.1.0.\(node):7379")),
-        peer: try #require(HostPort(peer)), virtualAddress: nil)
+      copy.configured = MemberEndpoints(
+        id: NodeID(node), peerAddress: peer, clientAddress: "10.1.0.\(node):7379")
       return copy
     }
     // The membership names h1:1, h2:1 and h3:1.

@@ -33,7 +33,7 @@ struct HelpExampleTests {
     ]
     let changesOnly = [
       "lease keep", "lease revoke", "member trim", "node drain", "node undrain", "cluster down",
-      "cluster wait", "address pin", "address unpin",
+      "cluster wait", "address pin", "address unpin", "address enable",
       "cluster secure", "address rm", "address move", "balancer rm", "balancer drain",
       "balancer undrain", "auth enable", "auth disable", "logout", "user rm", "user passwd",
       "user grant", "user revoke", "role rm", "role permit", "role forbid", "context use",

@@ -9,6 +9,7 @@ import Testing
 import WriteAheadLog
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import kvctl
 
 @Suite("Applying a plan to real directories")
@@ -75,10 +76,11 @@ struct RecoveryExecutorTests {
     #expect(
       descriptor.cluster.with(epochID: 0) == ClusterID(RecoveryFixtures.cluster.number, epoch: 4))
     #expect(descriptor.position == RecoveryFixtures.position(1, 30))
-    #expect(descriptor.stateHash == executor.state.stateHash)
+    #expect(descriptor.stateHash == executor.epoch.state.stateHash)
     #expect(descriptor.membership.voters == [NodeID(1), NodeID(2)])
     for (recovery, node) in [(one, UInt64(1)), (two, 2)] {
-      #expect(recovery.slots.isEmpty && recovery.ballot == .blank)
+      #expect(recovery.slots.isEmpty && recovery.ballot.vote == nil)
+      #expect(recovery.ballot.term > Term(1_700_000_000_000), "terms continue from the time")
       let member = try #require(descriptor.membership.members[NodeID(node)])
       #expect(member.incarnation == recovery.identity.incarnation)
       #expect(member.incarnation != cluster.identity(node).incarnation)
@@ -105,7 +107,9 @@ struct RecoveryExecutorTests {
     let cluster = try StoppedCluster(nodes: [1, 2, 3, 4, 5])
     try cluster.write(1, through: 9)
     let executor = try Self.executor(cluster, [1, 2])
-    try executor.prepare()
+    for copy in executor.survivors {
+      try executor.prepare(copy, on: PosixFileSystem(root: copy.directory))
+    }
     try RecoveryExecutor.finish(cluster.directory(1))
     let directories = try [1, 2].map {
       try RecoveryResumePlanner.DataDirectoryState(reading: cluster.directory($0))
@@ -122,7 +126,7 @@ struct RecoveryExecutorTests {
     let cluster = try StoppedCluster(nodes: [1, 2, 3, 4, 5])
     try cluster.write(1, through: 9)
     let first = try Self.executor(cluster, [1, 2])
-    try first.prepare(first.survivors[0], first.descriptor())
+    try first.prepare(first.survivors[0], on: PosixFileSystem(root: cluster.directory(1)))
     let directories = try [1, 2].map {
       try RecoveryResumePlanner.DataDirectoryState(reading: cluster.directory($0))
     }

@@ -3,6 +3,7 @@ import RaftTypes
 import WriteAheadLog
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import kvctl
 
 /// Builds in-memory disk contents for disaster recovery tests.

@@ -4,6 +4,7 @@ import Testing
 import WriteAheadLog
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import kvctl
 
 @Suite("Recovery planning from surviving disks")

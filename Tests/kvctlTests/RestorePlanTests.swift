@@ -1,8 +1,10 @@
+import Determinism
 import RaftTypes
 import Testing
 import WriteAheadLog
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import kvctl
 
 @Suite("Snapshot restore planning")
@@ -15,7 +17,7 @@ struct RestorePlanTests {
     _ snapshot: SnapshotDescriptor = snapshot, _ members: String = text, _ id: RestoreID = id,
     as identity: RestorePlan.ClusterIDPolicy = .later(epoch: nil)
   ) throws -> RestorePlan {
-    try RestorePlan(snapshot, MemberList(members), id, as: identity)
+    try RestorePlan(snapshot, MemberList(members).endpoints, id, as: identity)
   }
 
   @Test("every machine works out the same cluster, whatever the order of the members")
@@ -27,7 +29,7 @@ struct RestorePlanTests {
     #expect(one.descriptor.position == Self.snapshot.position)
     #expect(one.descriptor.stateHash == Self.snapshot.stateHash)
     #expect(one.descriptor.membership.voters == [NodeID(1), NodeID(2)])
-    let disks = [1, 2].compactMap { one.disk(of: $0)?.incarnation }
+    let disks = [1, 2].compactMap { one.disk(of: $0) }
     #expect(Set(disks).count == 2 && one.disk(of: 3) == nil)
   }
 
@@ -43,7 +45,7 @@ struct RestorePlanTests {
     ]
     for other in others {
       for node in UInt64(1)...2 {
-        #expect(one.disk(of: node)?.incarnation != other.disk(of: node)?.incarnation)
+        #expect(one.disk(of: node) != other.disk(of: node))
       }
     }
   }
@@ -90,5 +92,11 @@ struct RestorePlanTests {
       try Kvctl.parsed(line + ["--vip", "none"]) as? SnapshotRestoreCommand)
     #expect(command.vip == "none")
     #expect(throws: (any Error).self) { try Kvctl.parsed(line + ["--vip", "somewhere"]) }
+  }
+}
+
+extension RestorePlan {
+  fileprivate func disk(of node: UInt64) -> DiskIncarnation? {
+    descriptor.membership.members[NodeID(node)]?.incarnation
   }
 }

@@ -2,6 +2,7 @@ import RaftTypes
 import Testing
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import KeyValueClient
 @testable import kvctl
 

@@ -2,6 +2,7 @@ import RaftTypes
 import Testing
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import kvctl
 
 @Suite("An interrupted recovery")
@@ -62,11 +63,23 @@ struct StagedRecoveryTests {
     #expect(failure?.message.contains("for nodes 1, 2") == true)
   }
 
+  @Test("starts over if the repeated command was interrupted while it staged again")
+  func interruptedTwice() throws {
+    let directories = [
+      Self.directory(1, Self.old, Self.decision([1, 2, 3], 2)),
+      Self.directory(2, Self.old, Self.decision([1, 2, 3], 1)), Self.directory(3, Self.old),
+    ]
+    #expect(try RecoveryResumePlanner.decide(directories) == .restart)
+    #expect(throws: CommandFailure.self) {
+      try RecoveryResumePlanner.decide(directories.dropLast())
+    }
+  }
+
   @Test("directories of two recoveries, or of old and new without a decision, are refused")
   func contradictions() {
     #expect(throws: CommandFailure.self) {
       try RecoveryResumePlanner.decide([
-        Self.directory(1, Self.old, Self.decision([1, 2], 1)),
+        Self.directory(1, nil, Self.decision([1, 2], 1)),
         Self.directory(2, Self.old, Self.decision([1, 2], 2)),
       ])
     }

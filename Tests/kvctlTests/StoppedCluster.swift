@@ -7,6 +7,7 @@ import Testing
 import WriteAheadLog
 
 @testable import ClusterAdmin
+@testable import Epochs
 @testable import kvctl
 
 /// Real data directories of the nodes of a cluster that is not running.

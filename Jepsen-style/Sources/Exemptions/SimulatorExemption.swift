@@ -32,7 +32,13 @@ package enum SimulatorExemption: String, Exemption {
 
   // Responses to clients.
   case laggingReaderStops, outcomeHiddenBySnapshot, previousValuesCompacted
-  case observerSkipsAfterOutage, leaseGrantedAgain, putAcceptedBelowMemoryLimit
+  case observerSkipsAfterOutage, leaseGrantedAgain, putAcceptedBelowMemoryLimit, retryAtFullLeader
+
+  // Numbers that are issued twice.
+  case undetectedRollback, termRepeatedAfterRollback, tokenIsLogIndex, tokenUnderWrongClock
+
+  // Files beside the log.
+  case idleEndNotRecorded, backupsOfLaterEpoch, recoveredEntriesRestored
 
   // Raft's rules.
   case leaderContactUnderClockDrift, confirmedByFormerVoters, candidateWinsPastTerm
@@ -85,6 +91,10 @@ package enum SimulatorExemption: String, Exemption {
     case .loneSurvivorIsCorrupt: (2, 8, 2)
     case .standbyBackoffAwaited: (2, 8, 2)
     case .noStandbyNamed: (16, 80, 110)
+    case .undetectedRollback: (180, 0, 180)
+    case .termRepeatedAfterRollback: (160, 0, 160)
+    case .tokenIsLogIndex: (20, 0, 20)
+    case .tokenUnderWrongClock: (8, 0, 8)
     case .quorumCannotElect: (95, 80, 190)
     case .quorumLostToReconfiguration: (8, 80, 16)
     case .quorumLostToPromotion: (8, 80, 16)
@@ -116,6 +126,9 @@ package enum SimulatorExemption: String, Exemption {
     case .addressScenarioUnderClockDrift: (65, 0, 130)
     case .laggingReaderStops: (8, 80, 16)
     case .outcomeHiddenBySnapshot: (45, 80, 240)
+    case .retryAtFullLeader: (100, 80, 200)
+    case .idleEndNotRecorded: (16, 0, 35)
+    case .backupsOfLaterEpoch, .recoveredEntriesRestored: (8, 0, 60)
     case .previousValuesCompacted: (8, 80, 16)
     case .observerSkipsAfterOutage: (25, 80, 65)
     case .leaseGrantedAgain: (8, 80, 16)
@@ -191,6 +204,11 @@ package enum SimulatorExemption: String, Exemption {
       "No assessment can foresee that a disk fills up during the failover."
     case .foundersLostMajority: "Only manual recovery helps once most founders' disks are wiped."
     case .degradedSyncAwaited: "A slow sync that began before its disk was healed has not ended."
+    case .undetectedRollback:
+      "No backup is ahead of the reverted disks, so nothing can tell that revisions repeat."
+    case .termRepeatedAfterRollback: "Only a new epoch raises the term, and a rollback starts none."
+    case .tokenIsLogIndex: "Below feature level 7, an address's fencing token is a log index."
+    case .tokenUnderWrongClock: "After a disaster, fencing tokens grow only by a correct clock."
     case .repairAwaited: "A node must fetch its corrupt entries before it can lead."
     case .stuckDrainAwaited:
       "An injected stuck drain lasts until its deadline, which resets requests."
@@ -220,6 +238,14 @@ package enum SimulatorExemption: String, Exemption {
     case .laggingReaderStops: "At one entry per append, a stopping node cannot catch up for a read."
     case .outcomeHiddenBySnapshot:
       "A snapshot has replaced the entries that would show a write's outcome."
+    case .retryAtFullLeader:
+      "A full leader cannot tell whether an earlier attempt of an idempotent write is applied."
+    case .idleEndNotRecorded:
+      "A disk fault has hit the record of the log's end, or an earlier process left it unsynced."
+    case .backupsOfLaterEpoch:
+      "The cluster has gone back before a recovery, whose backups the operator must move away."
+    case .recoveredEntriesRestored:
+      "A restore to the old epoch's last second has later entries, which the recovery has kept."
     case .previousValuesCompacted: "Compaction has removed the previous values of a watch's events."
     case .observerSkipsAfterOutage:
       "An observer that waits for a leader resumes at the present state."

@@ -20,9 +20,17 @@ public enum FaultProfile: String, CaseIterable, Sendable, Codable {
   /// Quotas, the reserve at the memory limit, and starts that leave most of the log on disk, with
   /// crashes, partitions and disk faults.
   case quotas
+  /// Clean-up jobs that delete, replace or truncate the files of running nodes, with crashes,
+  /// partitions, stalls and full disks.
+  case files
+  /// Backups on a second disk that fills up, hangs or is cut off, with crashes, partitions and disk
+  /// faults.
+  case backups
 
-  var hasNetworkFaults: Bool { [.network, .members, .swarm, .hosts, .quotas].contains(self) }
-  var hasDiskFaults: Bool { [.disks, .swarm, .quotas].contains(self) }
+  var hasNetworkFaults: Bool {
+    [.network, .members, .swarm, .hosts, .quotas, .files, .backups].contains(self)
+  }
+  var hasDiskFaults: Bool { [.disks, .swarm, .quotas, .backups].contains(self) }
   var hasCrashes: Bool { self != .calm && self != .network }
   var hasClockFaults: Bool { self == .machines || self == .swarm }
   var hasHostFaults: Bool { self == .machines || self == .swarm || self == .hosts }
@@ -34,8 +42,9 @@ public enum FaultProfile: String, CaseIterable, Sendable, Codable {
     case .loss, .copy, .reordering, .clog, .swizzle, .cut, .oneWayCut, .coup, .heal, .reset:
       hasNetworkFaults
     case .kill, .powerLoss, .guardLoss, .pause, .restart, .lostWrite, .tornWrite: hasCrashes
-    case .bitRot, .misdirectedWrite, .staleBlock, .readError, .writeError, .syncError, .stall,
-      .lyingSync, .fullDisk, .reformat:
+    case .stall, .fullDisk: hasDiskFaults || self == .files
+    case .bitRot, .misdirectedWrite, .staleBlock, .readError, .writeError, .syncError, .lyingSync,
+      .reformat:
       hasDiskFaults
     case .wallJump, .drift: hasClockFaults
     case .membership: hasMembershipChanges

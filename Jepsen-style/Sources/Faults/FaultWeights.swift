@@ -45,6 +45,12 @@ public struct FaultWeights: Hashable, Sendable {
     return zip(Self.order, weights).contains { $1 > 0 && kinds.contains($0) }
   }
 
+  /// Whether a write or sync may fail in this seed, or have no effect.
+  package var hasFailingWrites: Bool {
+    let kinds: [FaultClass] = [.fullDisk, .lyingSync, .writeError, .syncError]
+    return zip(Self.order, weights).contains { $1 > 0 && kinds.contains($0) }
+  }
+
   /// Whether this seed may restore older copies of data directories.
   public var hasOldCopies: Bool {
     zip(Self.order, weights).contains { $0 == .oldCopy && $1 > 0 }

@@ -132,6 +132,9 @@ public struct SwarmConfiguration: Hashable, Sendable {
 
   /// Whether clients set quotas, and nodes have a memory reserve and load little of their log.
   package private(set) var limitsClients = false
+  /// Whether clean-up jobs delete, replace and truncate the files of running nodes.
+  package private(set) var deletesFiles = false
+  package private(set) var makesBackups = false
 
   public init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
     self.nodes = nodes
@@ -193,7 +196,8 @@ public struct SwarmConfiguration: Hashable, Sendable {
     hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
     drawRoles(profile, &separateRandom)
     drawHostFaults(profile, &separateRandom)
-    limitsClients = profile == .quotas
+    (limitsClients, deletesFiles) = (profile == .quotas, profile == .files)
+    makesBackups = profile == .backups
     if !staysAtLevel4 { balancers = balancers.map { _ in BalancerVariant(&separateRandom) } }
     pinsAddresses = services > 0 && !staysAtLevel4 && separateRandom.chance(1, in: 3)
   }

@@ -132,6 +132,10 @@ package final class SimulatedHost {
     _ actions: [ServiceAddressAction], table: [ServiceAddressEntry]?, updates: [BalancerUpdate]
   ) {
     guard table != nil || !actions.isEmpty || !updates.isEmpty else { return }
+    for hold in table?.compactMap(\.hold) ?? [] { programs.noteToken(hold.token, of: hold.number) }
+    for case .forcePin(let number, let token) in actions.map(\.action) {
+      programs.noteToken(token, of: number)
+    }
     services?.update { host, now in
       if let table { host.update(table, at: now) }
       for update in updates { host.receive(update, at: now) }

@@ -38,6 +38,7 @@ package final class SimulatedDisk: FileSystem {
   package private(set) var names: [String: DirectoryEntry] = [:]
   private var durableNames: [String: DirectoryEntry] = [:]
   private var unsyncedNames: [DirectoryChange] = []
+  private var deletedDirectories: Set<String> = []
   /// The number of mutating calls so far.
   package private(set) var steps = 0
   /// The step during which the disk crashes. That step's effect may partially survive.
@@ -123,6 +124,25 @@ package final class SimulatedDisk: FileSystem {
   package func setBytes(_ path: String, _ bytes: [UInt8]) {
     names[path] = .file(SimulatedInode(bytes, keepsPreviousSectors: keepsPreviousSectors))
     durableNames[path] = names[path]
+  }
+
+  /// Deletes a file or a whole directory durably, as another program would. Open files stay usable.
+  package func delete(_ path: String) {
+    if case .directory? = names[path] { deletedDirectories.insert(path) }
+    let isKept = { (name: String) in name != path && !name.hasPrefix(path + "/") }
+    names = names.filter { isKept($0.key) }
+    durableNames = durableNames.filter { isKept($0.key) }
+    unsyncedNames.removeAll { change in change.added.map { !isKept($0.path) } ?? false }
+  }
+
+  /// Empties a file in place and durably, as another program would.
+  package func truncate(_ path: String) {
+    inode(path)?.resize(to: 0)
+    inode(path)?.sync()
+  }
+
+  private func rejectIfDeleted(_ directory: String) throws(FileSystemError) {
+    if deletedDirectories.contains(directory) { throw .notFound(path: directory) }
   }
 
   /// Whether a power loss could drop data that was reported as synced.
@@ -238,6 +258,7 @@ package final class SimulatedDisk: FileSystem {
   package func create(_ path: String) throws(FileSystemError) -> SimulatedFile {
     let crashes = try step("create \(path)")
     guard names[path] == nil else { throw .exists(path: path) }
+    try rejectIfDeleted(Self.parent(path))
     let inode = SimulatedInode(keepsPreviousSectors: keepsPreviousSectors)
     change(removed: nil, added: (path, .file(inode)))
     try finish(crashes)
@@ -250,14 +271,23 @@ package final class SimulatedDisk: FileSystem {
     return SimulatedFile(self, inode, path)
   }
 
+  package func status(of path: String) throws(FileSystemError) -> FileStatus {
+    try rejectIfDown()
+    guard let inode = inode(path) else { throw .notFound(path: path) }
+    return FileStatus(
+      id: UInt64(UInt(bitPattern: ObjectIdentifier(inode))), size: inode.content.count)
+  }
+
   package func createDirectory(_ path: String) throws(FileSystemError) {
     let crashes = try step("mkdir \(path)")
     if names[path] == nil { change(removed: nil, added: (path, .directory)) }
+    deletedDirectories.remove(path)
     try finish(crashes)
   }
 
   package func list(_ path: String) throws(FileSystemError) -> [String] {
     try rejectIfDown()
+    try rejectIfDeleted(path)
     let paths = names.keys.filter { Self.parent($0) == path }
     return (isStrict ? paths : paths.sorted())
       .map { String($0.dropFirst(path.isEmpty ? 0 : path.utf8.count + 1)) }
@@ -278,6 +308,7 @@ package final class SimulatedDisk: FileSystem {
   }
 
   package func syncDirectory(_ path: String) throws(FileSystemError) {
+    try rejectIfDeleted(path)
     do {
       try finish(try step("sync directory \(path)"))
     } catch {

@@ -14,7 +14,10 @@ package enum SimulationSuite: String, CaseIterable, Sendable {
   private var groups: [[SimulationJob]] {
     switch self {
     case .default:
-      [Self.seeds(1...50, .hosts), Self.seeds(1...500, .swarm), Self.seeds(1...100, .quotas)]
+      [
+        Self.seeds(1...50, .hosts), Self.seeds(1...500, .swarm), Self.seeds(1...100, .quotas),
+        Self.seeds(1...60, .files), Self.seeds(1...100, .backups),
+      ]
     case .landing:
       [
         [.orders], [.deaths], Self.seeds(51...100, .hosts), Self.seeds(501...600, .swarm),
@@ -22,6 +25,7 @@ package enum SimulationSuite: String, CaseIterable, Sendable {
         Self.seeds(1...250, .network), Self.seeds(1...20, .calm),
         // Larger clusters rarely tear the same write on a majority.
         Self.seeds(1...60, .disks, nodes: 1), Self.seeds(1...60, .disks, nodes: 2),
+        Self.seeds(61...160, .files), Self.seeds(1...30, .files, nodes: 1),
       ]
     }
   }

@@ -50,6 +50,8 @@ extension Command.Operation {
     case .service(.define(let service)) where service.options.level6Field != nil,
       .service(.redefine(let service, _)) where service.options.level6Field != nil:
       FeatureAndAuditTraits(level: .pathProbes, auditAction: "change addresses")
+    case .service(.pin(_, .adopt(_, let next, _))) where next.pinToken != nil:
+      FeatureAndAuditTraits(level: .timedTokens, auditAction: "change addresses")
     case .service(.resume):
       FeatureAndAuditTraits(level: .outageHistory, auditAction: "change addresses")
     case .service(let operation) where operation.needsLevel5:

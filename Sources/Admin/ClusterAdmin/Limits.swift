@@ -15,7 +15,9 @@ enum Limits {
   /// How long `setup` looks for a Quoin node at a new cluster's VIP. This outlasts a failover, in
   /// which nobody holds the VIP: the longest election timeout, of the `wan` profile, is 4 s.
   static let vipOccupancyWindow = Duration.seconds(6)
-  /// The pause between those probes, and the timeout of each, which suffices for a busy node.
+  /// How long it listens for members that dial this machine: twice their longest reconnect delay.
+  static let peerCallWindow = Duration.seconds(2)
+  /// The pause between the probes of the VIP, and their timeout, which suffices for a busy node.
   static let vipOccupancyInterval = Duration.milliseconds(200)
   static let vipOccupancyTimeout = Duration.seconds(1)
   /// The ports of a node that was set up without `--client-port` and `--peer-port`.

@@ -1,7 +1,6 @@
 package import AdminSupport
 package import Certificates
 internal import DurableFiles
-internal import FoundationEssentials
 internal import NetworkTypes
 package import NodeConfig
 package import PosixStorage
@@ -31,6 +30,8 @@ package struct ClusterCreation {
   /// The CA; nil for plaintext connections.
   private let ca: CertificateAuthority?
   private let authentication: InitialAuthentication
+  /// Whether the nodes get a `CopyMark`.
+  package var isCopy = false
 
   /// Whether the new cluster starts with authentication enabled, and with which root password. The
   /// first entries of the Raft log apply this choice.
@@ -180,7 +181,7 @@ package struct ClusterCreation {
   /// lock file, the certificates and the directory itself.
   private static func clear(_ path: String, withLock: Bool = false) throws(CommandFailure) {
     try DirectoryRemoval.empty(path) { name in
-      NodeDirectory.isStaging(name)
+      NodeDirectory.isStaging(name) || name == CopyMark.name
         || withLock && ["lock", CertificateDirectory.name].contains(name)
     }
     if withLock { try DirectoryRemoval.removeDirectory(path) }
@@ -200,6 +201,7 @@ package struct ClusterCreation {
     try ca.map { ca throws(CommandFailure) in
       try CertificateDirectory(in: path(node)).provision(with: ca, for: node, since: 0)
     }
+    if isCopy { try CopyMark.set(true, in: path(node)) }
     try format(node, staging)
     try Self.write(node.text, to: "\(path(node))/\(change.prepared)/\(BasicNodeConfiguration.name)")
   }
@@ -214,13 +216,9 @@ package struct ClusterCreation {
     }
     let genesis = Entry(
       position: LogPosition(term: .zero, index: LogIndex(1)),
-      logTime: LogTime(milliseconds: Self.wallClock()),
+      logTime: .now,
       payload: .genesis(cluster, Membership(voters: members)))
     return (cluster, members, genesis)
-  }
-
-  private static func wallClock() -> UInt64 {
-    UInt64(max(0, Date().timeIntervalSince1970) * 1000)
   }
 
   /// Creates or replaces a configuration file, atomically and durably.

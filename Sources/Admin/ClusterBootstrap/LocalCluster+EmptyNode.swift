@@ -9,11 +9,9 @@ extension LocalCluster {
   /// derived from the other nodes' consecutive ports.
   package func emptyNode(_ id: UInt64) throws(CommandFailure) -> Node {
     let path = "\(directory)/n\(id)"
-    let known = [
-      BasicNodeConfiguration.name, "kvnode.log", "lock", CertificateDirectory.name,
-      BasicNodeConfiguration.name + DurableFile.partialSuffix,
-    ]
-    guard try Self.names(in: path).allSatisfy(known.contains) else {
+    let known = [BasicNodeConfiguration.name, "kvnode.log"]
+    let names = try Self.names(in: path)
+    guard names.allSatisfy({ known.contains($0) || NodeDirectory.isNonData($0) }) else {
       throw CommandFailure(
         "\(path) already contains data; omit --empty, or move the directory away")
     }

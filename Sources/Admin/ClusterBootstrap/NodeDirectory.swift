@@ -4,10 +4,11 @@ internal import NodeConfig
 
 /// Classifies the entries of a node's directory by name.
 enum NodeDirectory {
-  /// Whether the entry does not count as node data: the lock file, certificates, `lost+found`, an
-  /// unfinished configuration file, or staged data that was never activated.
+  /// Whether the entry does not count as node data: the lock file, certificates, `lost+found`, a
+  /// `CopyMark`, an unfinished configuration file, or staged data that was never activated.
   static func isNonData(_ name: String) -> Bool {
     ["lock", CertificateDirectory.name, lostAndFound].contains(name) || isStaging(name)
+      || [CopyMark.name, CopyMark.undecided].contains(where: name.hasPrefix)
       || name == BasicNodeConfiguration.name + DurableFile.partialSuffix
   }
 

@@ -71,6 +71,8 @@ struct Kvctl: AsyncParsableCommand {
   static func main() async {
     // Handle a closed pipe (`kvctl ls | head`) as EPIPE at the write, rather than as a signal.
     signal(SIGPIPE, SIG_IGN)
+    // Likewise, a write beyond `ulimit -f` must fail with EFBIG, which names the cause.
+    signal(SIGXFSZ, SIG_IGN)
     let arguments = Array(CommandLine.arguments.dropFirst())
     SecretArguments.hide(in: arguments)
     // A core dump would hold passwords, snapshots or the CA's key.

@@ -22,6 +22,8 @@ enum KVNode {
   static func main() async {
     // A write to a closed connection must fail rather than kill the process.
     signal(SIGPIPE, SIG_IGN)
+    // Likewise, a write beyond `ulimit -f` must fail with EFBIG, which names the cause.
+    signal(SIGXFSZ, SIG_IGN)
     process_ignore_reload_signals()
     crash_report_install()
     ProcessMetadata.recordStartTime()

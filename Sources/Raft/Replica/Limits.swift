@@ -24,6 +24,20 @@ package struct Limits: Hashable, Sendable {
   /// The size of such a write, and the memory that it is taken to need besides.
   static let reserveWriteBytes = 16 << 10
   static let reserveOverheadBytes = 256
+  /// Percentages of the memory limit. From the first, a leader counts each user's writes, and from
+  /// the second, it rejects a user who makes three quarters of them. At the third, which is also
+  /// where a full node accepts writes again, history gives way, down to the fourth.
+  static let (highMemoryPercent, heavyUserPercent) = (80, 90)
+  static let (shortagePercent, relievedPercent) = (95, 91)
+  /// Fractions of the memory limit: the writes that make a user count, and those that are recent.
+  static let (significantWritesDivisor, recentWritesDivisor) = (64, 8)
+  /// The history that never gives way, so that watches and paged reads in progress go on.
+  static let protectedHistory = TimeSpan.seconds(10)
+  /// The time for freed memory to show in a measurement: two purges and measurements.
+  static let shortagePause = TimeSpan.milliseconds(500)
+  /// The unapplied entries that a full leader searches for an earlier attempt of a write, in about
+  /// 0.2 ms. With more of them, the outcome is unknown.
+  static let searchedEntries = 1024
   /// Maximum work spent applying entries per event-loop iteration, in `EntryApplyBudget` units
   /// (about 10 ms).
   package var workPerStep = 5000
@@ -105,6 +119,11 @@ package struct Limits: Hashable, Sendable {
   /// How often a node probes its links, reports to its peers and judges itself.
   static let healthRound = TimeSpan.seconds(1)
   static let diskProbeRounds = 2
+  /// How long the status mentions rewritten files: long enough for an alert to fire and be read.
+  static let fileLossReport = TimeSpan.seconds(3600)
+  /// How long after its last write the log records its end. A later batch vouches for an earlier
+  /// one, so a node that writes more often than this needs no record.
+  static let idleLog = TimeSpan.seconds(1)
   /// Allows the write, the sync and the read of a probe two seconds each.
   static let hungProbeRounds = 8
   /// The rounds without a report, or without a reply, after which either counts as missing.

@@ -29,6 +29,7 @@ package struct Replica: Sendable {
   private var maintenance: StoreMaintenance
   private var fitness: LeaderEligibilityTracker
   private var slowness: SlownessMonitor
+  private var files = FileLossMonitor()
   private var handover = LeaderHandover()
   private var shutdown = ShutdownSequence()
   private var hardStates = HardStateBarrier()
@@ -70,7 +71,8 @@ package struct Replica: Sendable {
     state = ReplicaState(
       settings: settings, core: core, store: store,
       cluster: settings.cluster ?? recovered.snapshot?.cluster,
-      readFloor: MonotonicReadBarrier(recovered.commit, at: now), now: now)
+      readFloor: MonotonicReadBarrier(recovered.commit, at: now),
+      shortage: MemoryShortage(settings.history), now: now)
     state.core.defersOwnRemoval = true
     paths = PathController(state.settings)
     address.publishClaim(&state)
@@ -119,6 +121,7 @@ package struct Replica: Sendable {
     address.reportFailure(&state)
     if permissions.reconcile(&state) { watches.isolationChanged(&state) }
     address.shareFlows(&state)
+    if files.request != nil { files.supplyState(&state, backlog: applier.entries) }
     report()
     state.effects.nextDeadline = nextDeadline()
     var effects = ReplicaEffects()
@@ -149,7 +152,7 @@ package struct Replica: Sendable {
     maintenance.handleDeadlines(&state)
     if state.now >= slowness.nextDeadline {
       slowness.tick(&handover, &state)
-      fitness.isProbeHung = slowness.host.isDiskHung
+      fitness.isProbeHung = slowness.host.isDiskHung || files.isStuck(at: state.now)
     }
   }
 
@@ -177,9 +180,8 @@ package struct Replica: Sendable {
       if !state.rejectingPeers.contains(peer) { state.rejectingPeers.append(peer) }
     case .peerLevel(let peer, let level): members.recordHandshake(peer, supporting: level)
     case .superseded(let supersession): setSupersession(supersession)
-    case .backupError(let error): statuses.backupError = error
-    case .details, .diskProbed, .segments: handleMeasurement(input)
-    case .duplicateNode(let id, let address): statuses.duplicates.record(id, at: address, state.now)
+    case .details, .diskProbed, .segments, .files: handleMeasurement(input)
+    case .backupError, .backupsCompared, .duplicateNode, .diskFull: handleMeasurement(input)
     case .unsent(let frame, _): requests.notSent(frame, &state)
     case .call(let call, let tag):
       snapshots.noteRequest(&state)
@@ -198,13 +200,15 @@ package struct Replica: Sendable {
     case .hardStateSaved(let hardState): hardStates.saved(hardState, &state)
     case .logSynced(let completion):
       fitness.synced(completion.sequence, at: state.now)
+      slowness.host.logSynced(at: state.now)
       state.queue.inputs.append(.logDurable(completion))
-    case .diskFull(let isFull): state.diskIsFull = isFull
     case .memoryLow(let isLow): state.setMemoryLow(isLow)
+    case .memoryUse(let use): state.setMemoryUse(use)
     case .diskUsage(let bytes): snapshots.noteDiskUsage(bytes, &state)
     case .snapshotWritten(let snapshot, let bytes):
       snapshots.written(snapshot, bytes, &requests, &state)
-    case .snapshotFailed(let position): snapshots.failed(position, &requests, &state)
+    case .snapshotFailed(let position, let cause):
+      snapshots.failed(position, cause, &requests, &state)
     case .chunkRead(let chunk, let peer): snapshots.sender.readEnded(chunk, for: peer, &state)
     case .snapshotDamaged(let position): snapshots.repairer.begin(position, &state)
     case .recordDamaged(let first, let last): state.repairRecord(first, last)
@@ -246,6 +250,11 @@ package struct Replica: Sendable {
       statuses.host = (details, conditions)
       slowness.host.cpuPercent = details.cpuPercent ?? 0
     case .diskProbed(let result): slowness.host.diskProbed(result, at: state.now)
+    case .files(let event): files.handle(event, &snapshots, &state)
+    case .backupError(let error): statuses.backupError = error
+    case .backupsCompared(let rollback): statuses.backupComparison = (true, rollback)
+    case .duplicateNode(let id, let address): statuses.duplicates.record(id, at: address, state.now)
+    case .diskFull(let isFull, let cause): (state.diskIsFull, state.diskShortage) = (isFull, cause)
     case .segments(let counts, let peer): slowness.record(counts, to: peer)
     case _: break
     }
@@ -328,7 +337,9 @@ package struct Replica: Sendable {
         members.raiseLevel(to: level, requestID, &requests, &state)
       case .status(let requestID):
         let id = requests.remoteID(of: requestID)
-        if statuses.begin(requestID, id: id, ownReport, &state) { respondWithStatus(requestID) }
+        if statuses.begin(requestID, id: id, ownReport, members, &state) {
+          respondWithStatus(requestID)
+        }
       case .serviceRequest(let query, let origin):
         requests.deliver(services.respond(to: query, from: origin, &state), to: origin, &state)
       case .serviceResponse(let response): services.receive(response, at: state.now)
@@ -492,7 +503,10 @@ package struct Replica: Sendable {
     case .level(let level): state.effects.events.append(.changedLevel(level))
     case .snapshotMark: snapshots.capture(at: entry, &state)
     }
-    if state.settings.makesBackups { state.effects.applied.append(entry) }
+    guard state.settings.makesBackups else { return }
+    state.effects.applied.append(entry)
+    guard !statuses.backupComparison.isDone else { return }
+    state.effects.appliedHashes.append(state.store.stateHash)
   }
 
   private mutating func stateAdvanced() {
@@ -627,7 +641,9 @@ extension Replica {
   /// data that it has already returned to clients, for example before a restart.
   package var isReplayingLog: Bool { state.isReplayingLog }
   package var isDiskFull: Bool { state.diskIsFull }
+  package var diskShortage: SpaceShortage { state.diskShortage }
   package var isDiskHung: Bool { state.diskIsHung }
+  package var hasLostFiles: Bool { files.current != nil }
   package var isMemoryLow: Bool { state.isMemoryLow }
   /// Whether this node is slow, or was recently.
   package var isAvoided: Bool { state.core.avoided.contains(state.settings.id) }
@@ -668,8 +684,10 @@ extension Replica {
       state, vip: address.condition(fitness.addressProblem, at: state.now))
     if let condition = address.standbyCondition(state) { status.conditions.append(condition) }
     status.conditions += services.pinConditions(state)
+    status.conditions += state.shortage.conditions(state.store, isLeader: state.core.isLeader)
     status.conditions += [paths.condition, services.riskCondition].compactMap(\.self)
     slowness.addMeasurements(to: &status, isAvoided: isAvoided)
+    files.addCondition(to: &status, at: state.now)
     return status
   }
 
@@ -715,6 +733,12 @@ extension Replica {
 
   /// Frees the data. No step may follow.
   package mutating func discardStore() { state.store = Store() }
+
+  /// The storage thread's last tasks. It cannot request the state once the replica has stopped.
+  package var shutdownTasks: [WALTask] {
+    let image = state.isStopping ? StateImage(state, backlog: applier.entries, adoptions: nil) : nil
+    return [.checkFiles] + (image.map { [.job(.rewrite($0))] } ?? [])
+  }
 
   /// The snapshot to write at shutdown, so that the next start need not replay the log.
   package var shutdownSnapshot: (SnapshotDescriptor, StoreView)? { snapshots.snapshotAtStop(state) }

@@ -5,6 +5,7 @@ package import PeerProtocol
 package import RaftCore
 package import RaftTypes
 package import VirtualIP
+package import WriteAheadLog
 
 /// Work for the storage thread, completed in order.
 package enum StorageJob: Hashable, Sendable {
@@ -16,6 +17,8 @@ package enum StorageJob: Hashable, Sendable {
   case compact(LogIndex)
   /// Rewrites the corrupt on-disk records of these entries. No completion event is sent.
   case restore([Entry])
+  /// Replaces the snapshots and the log, if their contents are still lost.
+  indirect case rewrite(StateImage)
 }
 
 /// Bulk file I/O for the snapshot threads.
@@ -80,6 +83,9 @@ package enum ReplicaEvent: Hashable, Sendable {
   /// This node's state differs from the quorum's, so it waits for a snapshot.
   case quarantined(StateHashMismatch)
   case discarded(DiscardedEntries)
+  /// Repeated whenever the reason changes for which the files cannot be written again.
+  case lostFiles(FileLoss)
+  case rewroteFiles
   /// This leader cannot acquire the virtual IP. Repeated while the problem lasts.
   case lacksAddress(reason: String)
   /// This node is transferring leadership, because it is unfit to lead and a follower can take
@@ -127,6 +133,8 @@ package struct ReplicaEffects: Sendable {
   package var snapshots: [SnapshotJob] = []
   /// Whether to start a probe of the disk. Completes with `diskProbed`.
   package var probesDisk = false
+  /// Whether the log has become idle, and should record its end. Has no completion.
+  package var recordsSyncedEnd = false
   package var scans: [BackgroundKVStoreJob] = []
   /// The new peer set, if it changed.
   package var peers: PeerSet?
@@ -140,6 +148,8 @@ package struct ReplicaEffects: Sendable {
   package var permissions: AuthTable?
   /// The entries applied in this step. Filled only if `ReplicaSettings.makesBackups` is set.
   package var applied: [Entry] = []
+  /// The state hash after each of `applied`, until `ReplicaInput.backupsCompared`.
+  package var appliedHashes: [UInt64] = []
   package var events: [ReplicaEvent] = []
   /// Whether to close the client listeners and drain all connections. Completes with
   /// `clientsDrained`.

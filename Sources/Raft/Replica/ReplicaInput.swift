@@ -28,6 +28,9 @@ package enum ReplicaInput: Sendable {
   case superseded(SupersedingEpoch?)
   /// The reason that backups are failing, or nil once they succeed again.
   case backupError(String?)
+  /// The backups have been compared with the log. If they show a rollback, it is reported until the
+  /// store has reached the given revision.
+  case backupsCompared(rollback: Revision?)
   /// Host information to include in this node's status.
   indirect case details(NodeProcessInfo, conditions: [NodeCondition])
   /// The transport could not send this frame, so the peer definitely did not receive it.
@@ -51,17 +54,20 @@ package enum ReplicaInput: Sendable {
   case hardStateSaved(HardState)
   case logSynced(LogWriteCompletion)
   /// Whether the disk is full. While it is, storage jobs are delayed rather than dropped.
-  case diskFull(Bool)
+  case diskFull(Bool, cause: SpaceShortage = .bytes)
   case diskUsage(bytes: UInt64)
   case diskProbed(DiskProbeResult)
+  indirect case files(FileLossEvent)
   /// Sent once a second for each connected peer.
   case segments(SegmentCounts, to: NodeID)
   /// Whether the process is close to its memory limit.
   case memoryLow(Bool)
+  /// Sent at each measurement while the use is high, and at the first one afterwards.
+  case memoryUse(MemoryUse)
   /// This node's own snapshot is durable.
   case snapshotWritten(SnapshotDescriptor, bytes: UInt64)
   /// The snapshot could not be written. The next `snapshotMark` log entry triggers another attempt.
-  case snapshotFailed(LogPosition)
+  case snapshotFailed(LogPosition, cause: SpaceShortage? = nil)
   /// The result of `SnapshotJob.send`, or nil if the snapshot could not be read.
   case chunkRead(SnapshotChunk?, to: NodeID)
   /// The result of `SnapshotJob.store`, with the bytes stored so far, or nil if it failed.

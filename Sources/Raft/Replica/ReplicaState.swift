@@ -6,6 +6,7 @@ internal import PeerProtocol
 package import RaftCore
 internal import RaftTypes
 internal import VirtualIP
+internal import WriteAheadLog
 
 /// The state shared by the components of a `Replica`: the Raft core, the store, node health, and
 /// the current step's time and effects.
@@ -19,6 +20,8 @@ package struct ReplicaState: Sendable {
   var readFloor: MonotonicReadBarrier
 
   var diskIsFull = false
+  /// What a full disk has run out of.
+  var diskShortage = SpaceShortage.bytes
   /// Whether a disk write has been blocked for several seconds because the disk is unresponsive or
   /// full.
   var diskIsHung = false
@@ -26,8 +29,11 @@ package struct ReplicaState: Sendable {
   var isHandingOver = false
   /// The latest attempt to write a snapshot failed.
   var hasSnapshotFailed = false
+  /// What that attempt lacked, if it failed for lack of space.
+  var snapshotShortage: SpaceShortage?
   var isMemoryLow = false
   var memoryReserve = MemoryReserve()
+  var shortage: MemoryShortage
   var diskBytes: UInt64 = 0
   /// Authentication is enabled, and the node has had no leader for so long that it may have missed
   /// the revocation of a permission.
@@ -85,7 +91,12 @@ package struct ReplicaState: Sendable {
 
   mutating func setMemoryLow(_ isLow: Bool) {
     isMemoryLow = isLow
-    if !isLow { memoryReserve = MemoryReserve() }
+    if !isLow, !shortage.isTight { memoryReserve = MemoryReserve() }
+  }
+
+  mutating func setMemoryUse(_ use: MemoryUse) {
+    shortage.measured(use, store)
+    setMemoryLow(isMemoryLow)
   }
 
   mutating func send(_ frame: PeerFrame, to peer: NodeID) {

@@ -1,3 +1,5 @@
+internal import BinaryCodec
+internal import KeyValueStore
 internal import RaftCore
 package import RaftTypes
 package import WriteAheadLog
@@ -12,6 +14,10 @@ package enum WALTask: Sendable {
   case spareJobFinished(SpareSegmentJob, isDone: Bool)
   /// Frees nonessential log space after a snapshot ran out of disk space.
   case freeSpace
+  /// Checks that the log's files are still in their directory, and writes any lost ones again.
+  case checkFiles
+  /// Records the end of an idle log (see `WALTaskExecutor.takeSyncedEnd`).
+  case recordSyncedEnd
 }
 
 /// Runs batches of storage tasks against the write-ahead log. All log writes in a batch share one
@@ -20,10 +26,19 @@ package enum WALTask: Sendable {
 /// The caller does the scheduling: the storage thread in a real node, or the simulator.
 package struct WALTaskExecutor<Files: FileSystem> {
   private let log: WriteAheadLog<Files>
-  /// Log writes blocked by a full disk, in order.
+  private var keeper: LogFileKeeper<Files>
+  private var reportedLoss: FileLoss?
+  private var adoptions = 0
+  /// Whether lost files are being written again. If so, call `perform` again at once.
+  package private(set) var isRewriting = false
+  /// Writes blocked by a full disk or by lost files, in order.
   private var waiting: [WALTask] = []
   /// Whether the disk is full. If so, call `perform` again soon, even without new tasks.
-  package private(set) var isFull = false
+  package var isFull: Bool { reportedShortage != nil }
+  private var reportedShortage: SpaceShortage?
+  /// What the latest blocked write lacked.
+  private var shortage = SpaceShortage.bytes
+  private var unsyncedEnd: SyncedEndFile?
   /// A fatal log error. Once set, no more tasks run and the process must exit.
   package private(set) var failure: LogError?
   /// The sequence numbers of the last appended write and the last durable write.
@@ -41,7 +56,13 @@ package struct WALTaskExecutor<Files: FileSystem> {
   private var reportStep: Int { min(1 << 20, max(1, reportedBytes / 8)) }
 
   /// - Parameter log: The log, which this worker uses exclusively from now on.
-  package init(_ log: WriteAheadLog<Files>) { self.log = log }
+  package init(_ log: WriteAheadLog<Files>, directory: (any DirectoryKeeper)? = nil) {
+    self.log = log
+    keeper = LogFileKeeper(log, directory: directory)
+  }
+
+  /// The lost files that have not been written again yet. No write completes meanwhile.
+  package var loss: FileLoss? { keeper.loss }
 
   /// The last durable log position.
   package var durable: LogPosition { log.durable }
@@ -55,12 +76,10 @@ package struct WALTaskExecutor<Files: FileSystem> {
   package mutating func perform(_ tasks: [WALTask]) -> [ReplicaInput] {
     guard failure == nil else { return [] }
     do throws(LogError) {
+      if isRewriting { try rewriteNext() }
       try execute(waiting.isEmpty ? tasks : waiting + tasks)
-      let isSettled = try sync() && waiting.isEmpty
-      if isFull == isSettled {
-        isFull = !isSettled
-        responses.append(.diskFull(isFull))
-      }
+      if keeper.hasNewSegment { keeper.updateOpenFiles() }
+      if keeper.loss == nil { try settle() } else { reportLoss() }
     } catch {
       failure = error
     }
@@ -68,14 +87,32 @@ package struct WALTaskExecutor<Files: FileSystem> {
     return responses
   }
 
+  private mutating func settle() throws(LogError) {
+    let isSettled = try sync() && waiting.isEmpty
+    if reportedShortage != (isSettled ? nil : shortage) {
+      reportedShortage = isSettled ? nil : shortage
+      responses.append(.diskFull(isFull, cause: reportedShortage ?? .bytes))
+    }
+  }
+
   /// Records the end of the log at a clean stop, after the last call to `perform`.
   package func recordSyncedEnd() throws(LogError) { try log.recordSyncedEnd() }
+
+  /// Writes the end of an idle log. After a failure, the log is read as after any crash.
+  package mutating func writeSyncedEnd() {
+    guard keeper.loss == nil else { return }
+    unsyncedEnd = (try? log.writeSyncedEnd()) ?? unsyncedEnd
+  }
+
+  /// Returns the record of the log's end if it awaits a sync, which must not delay this thread.
+  package mutating func takeSyncedEnd() -> SyncedEndFile? { unsyncedEnd.take() }
 
   /// Returns a job to create or remove a spare segment in the background. A failed job is retried
   /// after the next write, not immediately.
   package mutating func nextSpareJob() -> SpareSegmentJob? {
     defer { hasSpareJobFailed = false }
-    guard !isSpareJobPending, !hasSpareJobFailed, let job = log.orderSpare() else { return nil }
+    guard keeper.loss == nil, !isSpareJobPending, !hasSpareJobFailed, let job = log.orderSpare()
+    else { return nil }
     isSpareJobPending = true
     return job
   }
@@ -85,25 +122,40 @@ package struct WALTaskExecutor<Files: FileSystem> {
     var isHardStateSaved = false
     for task in tasks {
       switch task {
+      case .job(.log) where keeper.loss != nil, .job(.hardState) where keeper.loss != nil,
+        .job(.restore) where keeper.loss != nil:
+        waiting.append(task)
       case .job(.log(let write)):
         // Uses `?:` because the autoclosure of a Boolean operator would erase the typed `LogError`.
         let isDone = waiting.isEmpty ? try append(write) : false
         if !isDone { waiting.append(task) }
       case .job(.hardState(let hardState)):
         // A hard state takes two syncs and supersedes earlier ones, so only the last is written.
-        if !isHardStateSaved { try log.saveBallot(Self.lastHardState(in: tasks) ?? hardState) }
-        isHardStateSaved = true
-        responses.append(.hardStateSaved(hardState))
-      case .job(.compact(let index)): try log.compact(through: index)
+        if !isHardStateSaved {
+          isHardStateSaved = try save(Self.lastHardState(in: tasks) ?? hardState)
+        }
+        if isHardStateSaved {
+          responses.append(.hardStateSaved(hardState))
+        } else {
+          waiting.append(task)
+        }
+      case .job(.compact(let index)):
+        if try log.compact(through: index) { keeper.updateOpenFiles() }
+      case .job(.rewrite(let image)): try replaceLog(by: image)
+      case .checkFiles: try checkFiles()
       case .job(.restore(let entries)): try restore(entries)
       case .adopt(let snapshot, let input):
         try log.adopt(snapshot)
+        adoptions += 1
+        // The file was not open since it was finished, and the log may be reset to it next.
+        try checkFiles()
         responses.append(input)
       case .spareJobFinished(let job, let isDone):
         isSpareJobPending = false
         log.ended(job, isDone: isDone)
         hasSpareJobFailed = !isDone
       case .freeSpace: log.makeRoom()
+      case .recordSyncedEnd: writeSyncedEnd()
       }
     }
   }
@@ -111,6 +163,21 @@ package struct WALTaskExecutor<Files: FileSystem> {
   private static func lastHardState(in tasks: [WALTask]) -> HardState? {
     for case .job(.hardState(let hardState)) in tasks.reversed() { return hardState }
     return nil
+  }
+
+  /// - Returns: False if the write must wait until lost files are written again.
+  private mutating func save(_ hardState: HardState) throws(LogError) -> Bool {
+    do throws(LogError) {
+      try log.saveBallot(hardState)
+      return true
+    } catch {
+      // The file needs new space if something has truncated it. Stopping would lose the others.
+      guard case .poisoned(let cause) = error, cause.shortage != nil else { throw error }
+      try checkFiles()
+      guard let loss = keeper.loss else { throw error }
+      keeper.writeFailed(at: loss.path)
+      return false
+    }
   }
 
   /// - Returns: False if the disk is full, in which case the log is unchanged.
@@ -124,8 +191,10 @@ package struct WALTaskExecutor<Files: FileSystem> {
       case .reset(let snapshot): try log.reset(to: snapshot)
       }
     } catch {
-      if case .diskFull = error { return false }
-      throw error
+      if beginRewrite(after: error) { return false }
+      guard let cause = error.shortage else { throw error }
+      shortage = cause
+      return false
     }
     precondition(
       write.sequence > appended, "WALTaskExecutor: write \(write.sequence) after \(appended)")
@@ -135,11 +204,12 @@ package struct WALTaskExecutor<Files: FileSystem> {
 
   /// Rewrites corrupt records. If the disk is full, the corruption remains and is detected again
   /// after a restart.
-  private func restore(_ entries: [Entry]) throws(LogError) {
+  private mutating func restore(_ entries: [Entry]) throws(LogError) {
     do throws(LogError) {
       try log.restore(entries)
     } catch {
-      guard case .diskFull = error else { throw error }
+      if beginRewrite(after: error) { return }
+      guard error.shortage != nil else { throw error }
     }
   }
 
@@ -153,13 +223,65 @@ package struct WALTaskExecutor<Files: FileSystem> {
         responses.append(.logSynced(LogWriteCompletion(sequence: appended, position: durable)))
       }
     } catch {
-      if case .diskFull = error { return false }
-      throw error
+      guard let cause = error.shortage else { throw error }
+      shortage = cause
+      return false
     }
     if abs(log.sizeOnDisk - reportedBytes) >= reportStep {
       reportedBytes = log.sizeOnDisk
       responses.append(.diskUsage(bytes: UInt64(reportedBytes)))
     }
     return true
+  }
+
+  // MARK: Lost files
+
+  private mutating func checkFiles() throws(LogError) {
+    try keeper.check()
+    isRewriting = keeper.loss != nil
+    if !isRewriting, let end = try? log.restoreSyncedEnd() { unsyncedEnd = end }
+  }
+
+  /// Returns whether the write failed because a file is missing, which a check has yet to find.
+  private mutating func beginRewrite(after error: LogError) -> Bool {
+    switch error {
+    case .file(.notFound(let path)), .poisoned(.notFound(let path)): keeper.writeFailed(at: path)
+    case _: return false
+    }
+    isRewriting = true
+    return true
+  }
+
+  private mutating func reportLoss() {
+    guard let loss = keeper.loss, loss != reportedLoss else { return }
+    reportedLoss = loss
+    responses.append(.files(.lost(loss)))
+  }
+
+  private mutating func rewriteNext() throws(LogError) {
+    isRewriting = try keeper.rewriteNext(hardState: Self.lastHardState(in: waiting))
+    if keeper.needsState { responses.append(.files(.stateNeeded(adoptions: adoptions))) }
+    guard keeper.loss == nil else { return }
+    reportedLoss = nil
+    responses.append(.files(.rewritten))
+    // The log may have become idle during the loss.
+    writeSyncedEnd()
+  }
+
+  private mutating func replaceLog(by image: StateImage) throws(LogError) {
+    // The replica may be about to install a snapshot that was adopted after the request.
+    guard image.adoptions ?? adoptions == adoptions else { return }
+    let isReplaced = try keeper.replaceLog(by: image.snapshot, image.entries) {
+      writer throws(LogError) in
+      for chunk in SnapshotEncoder(image.view) { try writer.append(chunk[...]) }
+    }
+    guard isReplaced else { return }
+    if image.entries != nil {
+      // The image contains every earlier log write.
+      for case .job(.log(let write)) in waiting { appended = write.sequence }
+      waiting.removeAll { if case .job(.hardState) = $0 { false } else { true } }
+    }
+    if let snapshot = image.snapshot { responses.append(.files(.stateWritten(snapshot))) }
+    isRewriting = true
   }
 }

@@ -2,7 +2,9 @@ package import ClientProtocol
 internal import Glibc
 package import NIOCore
 internal import NIOPosix
+internal import PosixStorage
 internal import Synchronization
+internal import WriteAheadLog
 
 /// The disk test of `kvctl doctor`.
 package enum DiskProbe {
@@ -41,9 +43,13 @@ package enum DiskProbe {
 
   private static func failure(_ code: Int32, in directory: String) -> HostCheck {
     let cause = "\(directory): \(String(cString: strerror(code)))"
+    // The probe's file has no name, but needs an inode.
+    if let shortage = SpaceShortage(errno: code, on: directory, creatingFile: true) {
+      let message = "cannot write in \(directory): \(shortage); \(shortage.remedy)"
+      return HostCheck(name, message, failure: .diskFull)
+    }
     return switch code {
     case EACCES, EPERM: .note(name, "did not test the disk of \(cause)")
-    case ENOSPC, EDQUOT: HostCheck(name, "cannot write in \(cause)", failure: .diskFull)
     case EMFILE, ENFILE: HostCheck(name, "cannot open a file in \(cause)", failure: .hostLimit)
     case _: HostCheck(name, "cannot write in \(cause)", failure: .diskError)
     }

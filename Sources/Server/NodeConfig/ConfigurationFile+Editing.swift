@@ -72,6 +72,27 @@ extension ConfigurationFile {
     return try? ConfigurationFile(text: lines.joined(separator: "\n") + "\n", path: path)
   }
 
+  /// Returns a copy of the file without a section, whether it is nested or has dotted keys.
+  ///
+  /// - Returns: nil if removing its lines would change another value.
+  package func removing(section: String) -> ConfigurationFile? {
+    var isInside = false
+    let lines = text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false)
+    let kept = lines.map(String.init).filter { line in
+      guard let first = line.first, first != "#", !line.allSatisfy(\.isWhitespace) else {
+        return true
+      }
+      if first != " " { isInside = line.hasPrefix(section + ":") || line.hasPrefix(section + ".") }
+      return !isInside
+    }
+    let others = entries.filter { !$0.key.hasPrefix(section + ".") }
+    guard let file = try? ConfigurationFile(text: kept.joined(separator: "\n"), path: path),
+      file.entries.elementsEqual(
+        others, by: { $0.key == $1.key && $0.value.hasSameValue(as: $1.value) })
+    else { return nil }
+    return file
+  }
+
   /// Returns `value` as single-line YAML source text in the given quoting style.
   private static func source(of value: String, _ style: YAMLNode.Style) -> String {
     switch style {

@@ -6,6 +6,6 @@ enum Limits {
   static let callBacklogBytes = 128 << 20
   /// An allowance for a queued call's context and callbacks.
   static let queuedCallOverhead = 1 << 10
-  /// How long one log backup may take before the backup directory counts as hung.
-  static let backupTimeout = Duration.seconds(20)
+  /// How far two readings of one busy disk's free space, taken in a row, may differ.
+  static let sameFreeSpaceBytes = Double(1 << 20)
 }

@@ -33,8 +33,8 @@ struct LocalSnapshotWriter<Files: FileSystem & Sendable>: Sendable {
     } catch {
       log.error(
         "could not write the snapshot at index \(descriptor.position.index.number): \(error)")
-      if case .diskFull = error { storage.freeSpace() }
-      mailbox.post([.snapshotFailed(descriptor.position)])
+      if error.shortage != nil { storage.freeSpace() }
+      mailbox.post([.snapshotFailed(descriptor.position, cause: error.shortage)])
     }
   }
 

@@ -47,7 +47,7 @@ where Files: Sendable {
   /// Called when the applied feature level may have changed, before `onStatusUpdate`.
   package var onLevelChange: (FeatureLevel) -> Void = { _ in }
   /// Called with each step's applied entries if backups are enabled.
-  package var onEntriesApplied: ([Entry]) -> Void = { _ in }
+  package var onEntriesApplied: ([Entry], _ hashes: [UInt64]) -> Void = { _, _ in }
   /// Called when the node's state was found to differ from the quorum's.
   package var didQuarantine: () -> Void = {}
 
@@ -143,8 +143,9 @@ where Files: Sendable {
     for response in effects.responses { port.receive(response) }
     for notification in effects.notifications { port.receive(notification) }
     if effects.probesDisk { storage.probeDisk() }
+    if effects.recordsSyncedEnd { storage.logBecameIdle() }
     if !effects.scans.isEmpty { scans.submit(effects.scans) }
-    if !effects.applied.isEmpty { onEntriesApplied(effects.applied) }
+    if !effects.applied.isEmpty { onEntriesApplied(effects.applied, effects.appliedHashes) }
     for event in effects.events { logEvent(event) }
     if effects.drainsClients { delegate?.drainClients() }
     guard effects.error != nil || effects.stopped else { return }
@@ -239,6 +240,11 @@ where Files: Sendable {
       wasMember = isMember
     case .transfersLeadership(let reason): log.warning("transferring leadership: \(reason)")
     case .discarded(let entries): log.warning("\(entries.message)")
+    case .lostFiles(let loss):
+      let progress = loss.obstacle.map { "cannot write the files again: \($0)" }
+      log.error(
+        "\(loss.path) was deleted or changed; keep this node running: \(progress ?? "rewriting")")
+    case .rewroteFiles: log.notice("wrote the lost files again; find the job that changed them")
     case .lacksAddress(let reason):
       log.error(
         """

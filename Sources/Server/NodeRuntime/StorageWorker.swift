@@ -5,8 +5,11 @@ package import WriteAheadLog
 package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   private let worker: WorkerThread<WALTask>
   private let recordEnd: @Sendable () throws(LogError) -> Void
+  private let problem: @Sendable () -> String?
   private let spares: WALSegmentPreallocator<Files>
   private let prober: WorkerThread<Void>
+  /// Has its own thread, so that neither an append nor a long spare job waits for the other.
+  private let endSyncer: WorkerThread<SyncedEndFile>
   let growth = LogGrowthCounter()
   let times = LogWriteLatencies()
 
@@ -16,22 +19,32 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   ///   - probe: tests the disk. It has a thread of its own, so that it never delays a write.
   package init(
     _ log: WriteAheadLog<Files>, on files: Files, mailbox: ReplicaMailbox,
+    directory: (any DirectoryKeeper)? = nil,
     probe: @escaping @Sendable () -> DiskProbeResult = { .skipped }
   ) {
     prober = WorkerThread("disk-probe") { _, _ in mailbox.post([.diskProbed(probe())]) }
     let spares = WALSegmentPreallocator(files: files, growth: growth)
     self.spares = spares
+    // A disk that fails this sync also fails the probe, which reports it.
+    endSyncer = WorkerThread("log-end") { ends, _ in for end in ends { try? end.sync(on: files) } }
     let runner = WALTaskRunner(
-      log, spares: spares, mailbox: mailbox, growth: growth, times: times)
+      log, spares: spares, mailbox: mailbox, growth: growth, times: times, directory: directory,
+      endSyncer: endSyncer)
     // Only the thread retains the runner, so that the log's files close when the thread ends.
     recordEnd = { [weak runner] () throws(LogError) in try runner?.recordSyncedEnd() }
+    problem = { [weak runner] in runner?.directoryProblem }
     worker = WorkerThread("log") { tasks, worker in runner.perform(tasks, worker) }
   }
 
   /// Queues jobs to run in order. Results arrive through the mailbox.
   package func submit(_ jobs: [StorageJob]) { worker.submit(jobs.map { .job($0) }) }
 
-  func probeDisk() { prober.submit([()]) }
+  func logBecameIdle() { worker.submit([.recordSyncedEnd]) }
+
+  func probeDisk() {
+    prober.submit([()])
+    worker.submit([.checkFiles])
+  }
 
   /// Registers a finished snapshot file with the log, then delivers `input` to the replica.
   func adopt(_ snapshot: SnapshotFile, then input: ReplicaInput) {
@@ -43,11 +56,16 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
 
   /// Finishes the queued jobs, disk space permitting, then calls `done` on the storage thread. The
   /// process must not exit before `done` is called, or a write could be left incomplete.
-  package func stop(_ done: @escaping @Sendable () -> Void) {
+  package func stop(after tasks: [WALTask] = [], _ done: @escaping @Sendable () -> Void) {
+    worker.submit(tasks)
     spares.stop()
     prober.stop()
+    endSyncer.stop()
     worker.stop(done)
   }
+
+  /// Why the directory lacks the node's data, if it does. Read this only in `stop`'s `done`.
+  package var directoryProblem: String? { problem() }
 
   /// Records the end of the log. Call this only from the `done` closure of `stop`.
   package func recordSyncedEnd() throws(LogError) { try recordEnd() }

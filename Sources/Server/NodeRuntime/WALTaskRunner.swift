@@ -10,6 +10,7 @@ internal import WriteAheadLog
 final class WALTaskRunner<Files: FileSystem & Sendable>: @unchecked Sendable {
   private var executor: WALTaskExecutor<Files>
   private let spares: WALSegmentPreallocator<Files>
+  private let endSyncer: WorkerThread<SyncedEndFile>
   private let mailbox: ReplicaMailbox
   private let growth: LogGrowthCounter
   private let times: LogWriteLatencies
@@ -20,11 +21,13 @@ final class WALTaskRunner<Files: FileSystem & Sendable>: @unchecked Sendable {
   init(
     _ log: WriteAheadLog<Files>, spares: WALSegmentPreallocator<Files>, mailbox: ReplicaMailbox,
     growth: LogGrowthCounter,
-    times: LogWriteLatencies
+    times: LogWriteLatencies, directory: (any DirectoryKeeper)?,
+    endSyncer: WorkerThread<SyncedEndFile>
   ) {
+    self.endSyncer = endSyncer
     self.times = times
     self.growth = growth
-    executor = WALTaskExecutor(log)
+    executor = WALTaskExecutor(log, directory: directory)
     self.spares = spares
     self.mailbox = mailbox
   }
@@ -40,12 +43,20 @@ final class WALTaskRunner<Files: FileSystem & Sendable>: @unchecked Sendable {
       growth.add(added)
       if added > 0 { times.record(BootClock.now().since(startTime)) }
       if let error = executor.failure { return mailbox.fail("storage failed: \(error)") }
+      if let end = executor.takeSyncedEnd() { endSyncer.submit([end]) }
       // Submit spare-segment jobs even when the disk is full, because a job that deletes a segment
       // may free the needed space.
       if let job = executor.nextSpareJob() { spares.submit(job, for: worker) }
-      guard executor.isFull, !worker.isStopping else { return }
-      usleep(Self.diskFullRetryDelay)
+      guard executor.isRewriting || executor.isFull && !worker.isStopping else { return }
+      if !executor.isRewriting { usleep(Self.diskFullRetryDelay) }
       tasks = worker.takePending()
+    }
+  }
+
+  var directoryProblem: String? {
+    if case .foreign? = executor.failure { return executor.failure?.description }
+    return executor.loss.map {
+      "\($0.path) is lost (\($0.obstacle ?? "its contents are gone too"))"
     }
   }
 

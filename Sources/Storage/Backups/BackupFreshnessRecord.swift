@@ -8,6 +8,9 @@ internal import WriteAheadLog
 struct BackupFreshnessRecord {
   let state: SnapshotDescriptor
   let time: LogTime
+  /// The second in which the record was written, as far as its name and content show.
+  var second: UInt64 { max(createdAt, time.milliseconds / 1000) }
+  var createdAt: UInt64 = 0
 
   /// The encoded `time`, which is the heartbeat file's payload. `state` is stored in the file
   /// header.
@@ -26,6 +29,7 @@ extension BackupFreshnessRecord {
     else { return nil }
     var body = ByteReader(chunk)
     guard let milliseconds = try? body.readUInt64() else { return nil }
-    self.init(state: reader.descriptor, time: LogTime(milliseconds: milliseconds))
+    let time = LogTime(milliseconds: milliseconds)
+    self.init(state: reader.descriptor, time: time, createdAt: file.createdAt)
   }
 }

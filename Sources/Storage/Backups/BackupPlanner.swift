@@ -7,11 +7,15 @@ package struct BackupPlanner: Sendable {
   package private(set) var lastHandledIndex: UInt64 = 0
   /// The newest snapshot.
   package private(set) var snapshot: BackupFile?
+  /// When it was begun by the node's clock. Its name may have a later time after a rollback.
+  private var snapshotStart: UInt64?
   /// The log files after the newest snapshot.
   private var logs: [BackupFile] = []
-  /// The last state that was backed up before this process started. Set to nil once the node has
-  /// applied its log up to that state.
-  private var previousRunEnd: SnapshotDescriptor?
+  /// Whether files from before this process started have entries that the node has not yet applied
+  /// again.
+  package private(set) var isAheadOfNode = false
+  /// The state at the end of the last readable one of those files, until it has been compared.
+  private(set) var previousRunEnd: SnapshotDescriptor?
   private var hasGap = true
   /// The snapshot that is being written.
   private var pendingSnapshot: (startTime: UInt64, closesGap: Bool)?
@@ -26,13 +30,19 @@ package struct BackupPlanner: Sendable {
     _ files: [BackupFile], snapshotInterval: UInt64, header: (BackupFile) -> SnapshotDescriptor?
   ) {
     self.snapshotInterval = snapshotInterval
-    guard let newest = files.last(where: { $0.kind == .snapshot }) else { return }
-    (lastHandledIndex, snapshot, hasGap) = (newest.entries.upperBound, newest, false)
-    for file in files where file.kind == .log && file.entries.contains(lastHandledIndex + 1) {
-      lastHandledIndex = file.entries.upperBound
+    guard let last = files.last(where: { $0.kind != .heartbeat }) else { return }
+    isAheadOfNode = true
+    previousRunEnd = files.reversed().lazy.filter { $0.kind != .heartbeat }.compactMap(header).first
+    snapshot = files.last { $0.kind == .snapshot }
+    snapshotStart = snapshot?.createdAt
+    var end = snapshot?.entries.upperBound ?? 0
+    for file in files where file.kind == .log && file.entries.contains(end + 1) {
+      end = file.entries.upperBound
       logs.append(file)
     }
-    previousRunEnd = header(logs.last ?? newest)
+    lastHandledIndex = last.entries.upperBound
+    hasGap =
+      snapshot == nil || end != lastHandledIndex || previousRunEnd?.position.index.number != end
   }
 
   /// Whether the newest snapshot and the log files after it cover every entry through
@@ -42,9 +52,37 @@ package struct BackupPlanner: Sendable {
   /// The files that a restore of the newest state reads, in order.
   package var chain: [BackupFile] { snapshot.map { [$0] + logs } ?? [] }
 
-  /// Whether backups made before the last restart contain entries that the node has not yet applied
-  /// again.
-  package var isAheadOfNode: Bool { previousRunEnd != nil }
+  /// Compares the files from before this process started with what the node has applied. Their
+  /// chain continues only from the same term and state hash.
+  /// - Parameter hashes: The state hashes after the first entries of `applied`.
+  /// - Parameter isCurrent: Whether a quorum has confirmed that `end` has all committed entries.
+  /// - Returns: Whether the files have entries that the cluster has lost.
+  package mutating func compare(
+    with applied: [Entry], hashes: [UInt64], from start: SnapshotDescriptor?,
+    to end: SnapshotDescriptor, isCurrent: Bool
+  ) -> Bool {
+    guard isAheadOfNode else { return false }
+    if let old = previousRunEnd, end.position.index >= old.position.index {
+      previousRunEnd = nil
+      // The same index may be out of sight in a Raft snapshot. A later one still says something.
+      var (position, time, hash) = (end.position, end.logTime, Optional(end.stateHash))
+      if let at = applied.firstIndex(where: { $0.index >= old.position.index }) {
+        (position, time) = (applied[at].position, applied[at].logTime)
+        hash = at < hashes.count ? hashes[at] : position == end.position ? hash : nil
+      }
+      if let start, start.position.index == old.position.index {
+        (position, time, hash) = (start.position, start.logTime, start.stateHash)
+      }
+      if old.contradicts(position, at: time) { return true }
+      let isSameIndex = position.index == old.position.index
+      // Another state after the same entry means that a node diverged. Another membership may mean
+      // a second restore of the same snapshot; an ordinary change only costs a snapshot.
+      let isSameState = isSameIndex && hash ?? old.stateHash == old.stateHash
+      if !isSameState || old.membership != end.membership { hasGap = true }
+    }
+    isAheadOfNode = end.position.index.number < lastHandledIndex
+    return isAheadOfNode && isCurrent
+  }
 
   /// The entries in `applied` that still need a backup, or nil if earlier entries are missing.
   /// Report the write's result with `didWriteLog` or `recordGap`.
@@ -53,16 +91,6 @@ package struct BackupPlanner: Sendable {
     of applied: [Entry], upTo end: SnapshotDescriptor
   ) -> ArraySlice<Entry>? {
     let index = end.position.index.number
-    if let old = previousRunEnd, index >= lastHandledIndex {
-      previousRunEnd = nil
-      // Force a new snapshot if the state hash or membership differs from the backed-up one,
-      // because the backups may then belong to another cluster. Two clusters restored from one
-      // snapshot share a cluster ID and recovery epoch (the generation after a disaster recovery),
-      // but their memberships list different disk incarnations. An ordinary membership change also
-      // forces a snapshot, which is harmless.
-      let differs = index == lastHandledIndex && old.stateHash != end.stateHash
-      if differs || old.membership != end.membership { hasGap = true }
-    }
     guard index > lastHandledIndex else { return [] }
     defer { lastHandledIndex = index }
     let entriesToWrite = applied.suffix(Int(clamping: index - lastHandledIndex))
@@ -86,15 +114,16 @@ package struct BackupPlanner: Sendable {
 
   /// Returns true if a snapshot should start now. The caller must then call `didWriteSnapshot` or
   /// `snapshotFailed`.
+  /// - Parameter isEarly: if true, a snapshot starts before the interval has passed.
   /// - Parameter isShuttingDown: if true, a snapshot starts only if entries are missing from the
   ///   backup, and the retry delay is ignored.
   package mutating func beginSnapshot(
-    at index: LogIndex, now: UInt64, isShuttingDown: Bool = false
+    at index: LogIndex, now: UInt64, isEarly: Bool = false, isShuttingDown: Bool = false
   ) -> Bool {
     // Use the absolute difference, so that a wrong future timestamp cannot postpone the next
     // snapshot.
     let since = { (then: UInt64) in max(now, then) - min(now, then) }
-    let isOld = !isShuttingDown && since(snapshot?.createdAt ?? 0) >= snapshotInterval
+    let isOld = !isShuttingDown && (isEarly || since(snapshotStart ?? 0) >= snapshotInterval)
     guard pendingSnapshot == nil, index.number == lastHandledIndex, hasGap || isOld else {
       return false
     }
@@ -106,6 +135,7 @@ package struct BackupPlanner: Sendable {
   /// Records that the pending snapshot was written. A restore of the newest state now starts from
   /// this snapshot.
   package mutating func didWriteSnapshot(_ file: BackupFile) {
+    snapshotStart = pendingSnapshot?.startTime
     (snapshot, pendingSnapshot, retry) = (file, nil, nil)
     logs.removeAll { $0.entries.upperBound <= file.entries.upperBound }
   }

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import Determinism
 internal import EntryFormat
 package import KeyValueStore
 package import RaftTypes
@@ -24,6 +25,12 @@ package struct BackupReader<Files: FileSystem> {
     /// Whether the directory also contains backups from a later recovery epoch (the cluster's
     /// generation after a disaster recovery).
     package fileprivate(set) var hasLaterEpoch = false
+    /// A file with later writes whose end is missing, if no intact file follows it.
+    package fileprivate(set) var cutOffFile: String?
+    /// The rollbacks in this state's recovery epoch, with the end of the history that each one
+    /// lost, and whether this state is from that history.
+    package fileprivate(set) var rollbacks: [(time: LogTime, lostUntil: LogTime?, isChosen: Bool)] =
+      []
 
     /// The descriptor for a snapshot of this state.
     package var descriptor: SnapshotDescriptor {
@@ -41,15 +48,21 @@ package struct BackupReader<Files: FileSystem> {
     /// Entries are missing after the time `after`. `until` is the time of the next snapshot, if
     /// any.
     case gap(after: LogTime, until: LogTime?)
-    case damaged(file: String)
+    /// `intactUntil` is the end of the files before the corrupt one, if they were replayed.
+    case damaged(file: String, intactUntil: LogTime? = nil)
+    /// The file needs a later release. Falling back to older files would lose its writes.
+    case newerFormat(file: String, NewerFormatError)
     /// A backup file cannot be opened. The file may still be intact, so the restore fails instead
     /// of falling back to an older backup.
     case unreadable(FileSystemError)
   }
 
   private let files: Files
-  private let all: [BackupFile]
-  private let heartbeats: [BackupFreshnessRecord]
+  private var all: [BackupFile]
+  private let markers: [BackupFile]
+  private var heartbeats: [BackupFreshnessRecord]
+  /// Snapshots that are treated as absent, because their copy was interrupted.
+  private var cutOffSnapshots: [BackupFile] = []
 
   /// - Parameter selector: restricts the reader to one cluster's files, or nil to use all files.
   package init(_ files: Files, only selector: BackupSelector? = nil) throws(FileSystemError) {
@@ -62,7 +75,9 @@ package struct BackupReader<Files: FileSystem> {
     // heartbeat, which could otherwise refer to log files created after the listing.
     heartbeats = try list().filter { $0.kind == .heartbeat }
       .compactMap { BackupFreshnessRecord($0, in: files) }
-    all = try list()
+    let listed = try list()
+    all = listed.filter { $0.kind != .rollback }
+    markers = listed.filter { $0.kind == .rollback }
   }
 
   /// The independent cluster histories in the directory. A restore requires exactly one.
@@ -88,6 +103,12 @@ package struct BackupReader<Files: FileSystem> {
   /// The last known membership in each recovery epoch of `cluster`. It is read from file headers
   /// instead of by replaying the log, so members added after missing log files are still found.
   package func newestMemberships(of cluster: ClusterID) -> [Membership] {
+    // After a rollback, the newest files need not have the highest index.
+    let newest = history(at: LogTime(milliseconds: .max)).reader.lastMemberships(of: cluster)
+    return newest + lastMemberships(of: cluster).filter { !newest.contains($0) }
+  }
+
+  private func lastMemberships(of cluster: ClusterID) -> [Membership] {
     var headers = heartbeats.map(\.state)
     for file in all.sorted(by: { $0.entries.upperBound > $1.entries.upperBound }) {
       let isCovered = headers.contains {
@@ -112,14 +133,120 @@ package struct BackupReader<Files: FileSystem> {
   /// is nil.
   /// - Parameter load: loads a snapshot. Returns nil if it is corrupt, and the previous one is then
   ///   tried.
-  package func state(at time: LogTime?, load: (_ name: String) -> Store?) throws(RestoreError)
-    -> RestoredState
-  {
+  package func state(
+    at time: LogTime?, load: (_ name: String) throws(NewerFormatError) -> Store?
+  ) throws(RestoreError) -> RestoredState {
     guard histories.count <= 1 else { throw .severalClusters }
     for file in all where file.kind != .log { try checkIsReadable(file) }
     let end = LogTime(milliseconds: time.map { $0.milliseconds / 1000 * 1000 + 999 } ?? .max)
-    let snapshots = snapshots()
-    guard let oldest = snapshots.first else { throw .empty }
+    var reader = self
+    while true {
+      let (narrowed, rollbacks) = reader.history(at: end)
+      do throws(RestoreError) {
+        var state = try narrowed.state(until: end, load: load)
+        state.rollbacks = rollbacks[state.base.cluster.epochWord] ?? []
+        return state
+      } catch {
+        // Continue as if the copy had ended just before a cut-off snapshot.
+        guard case .damaged(let name, nil) = error, let file = BackupFile(name: name),
+          isCutOff(file), reader.all.count(where: { $0.kind == .snapshot }) > 1
+        else { throw error }
+        reader.all.removeAll { $0 == file }
+        reader.cutOffSnapshots.append(file)
+      }
+    }
+  }
+
+  /// The last time that can be restored without the named file and its successors, if any.
+  func lastIntactTime(before name: String, load: (String) throws(NewerFormatError) -> Store?)
+    -> LogTime?
+  {
+    guard let file = BackupFile(name: name) else { return nil }
+    var reader = self
+    reader.all.removeAll { $0.createdAt >= file.createdAt }
+    return (try? reader.state(at: nil, load: load))?.completeUntil
+  }
+
+  private typealias Rollbacks = [(time: LogTime, lostUntil: LogTime?, isChosen: Bool)]
+
+  /// Narrows each recovery epoch to the history that was running at `end`, or to the last one
+  /// before it that has a snapshot. Also returns the rollbacks, by `epochWord`.
+  private func history(at end: LogTime) -> (reader: Self, SortedMap<UInt64, Rollbacks>) {
+    var (narrowed, found) = (self, SortedMap<UInt64, Rollbacks>())
+    var clusters: [ClusterID] = []
+    for file in all where !clusters.contains(file.cluster) { clusters.append(file.cluster) }
+    for cluster in clusters {
+      let own = (all + markers).filter { $0.cluster == cluster }
+      let rollbacks = BackupRollback.all(in: own, conflict: conflict)
+      guard !rollbacks.isEmpty else { continue }
+      let histories = (0...rollbacks.count).map { number in
+        var reader = narrowed
+        reader.all.removeAll {
+          $0.cluster == cluster
+            && !rollbacks.history(number, includes: $0.entries.upperBound, writtenAt: $0.createdAt)
+        }
+        reader.heartbeats.removeAll {
+          $0.state.cluster == cluster
+            && !rollbacks.history(
+              number, includes: $0.state.position.index.number, writtenAt: $0.second)
+        }
+        return reader
+      }
+      let running = rollbacks.count { $0.second <= end.milliseconds / 1000 }
+      let chosen = histories[...running].lastIndex { reader in
+        reader.all.contains { $0.cluster == cluster && $0.kind == .snapshot }
+      }
+      narrowed = histories[chosen ?? histories.firstIndex { $0.end(of: cluster) != nil } ?? running]
+      found[cluster.epochWord] = rollbacks.indices.map { number in
+        let time = LogTime(milliseconds: min(rollbacks[number].second, .max / 1000) * 1000)
+        let last = LogTime(milliseconds: max(time.milliseconds, 1) - 1)
+        return (time, histories[number].end(of: cluster).map { min($0, last) }, number == chosen)
+      }
+    }
+    return (narrowed, found)
+  }
+
+  /// The last time in the files of `cluster`.
+  private func end(of cluster: ClusterID) -> LogTime? {
+    let own = all.reversed().lazy.filter { $0.cluster == cluster && $0.kind != .heartbeat }
+    guard let last = own.compactMap(header).first else { return nil }
+    return heartbeats.filter { $0.state.cluster == cluster }.map(\.time).reduce(last.logTime, max)
+  }
+
+  private func header(of file: BackupFile) -> SnapshotDescriptor? {
+    try? SnapshotReader(files, path: file.name).descriptor
+  }
+
+  /// If `file` contradicts the end of `earlier`, returns the second in which its history began.
+  private func conflict(_ file: BackupFile, with earlier: BackupFile) -> UInt64? {
+    guard let old = header(of: earlier), let new = header(of: file) else { return nil }
+    let entries = file.kind == .log ? (try? read(file))?.0 ?? [] : []
+    let same = entries.first { $0.index == old.position.index }
+    let (position, time) = (same?.position ?? new.position, same?.logTime ?? new.logTime)
+    guard position.index <= old.position.index, old.contradicts(position, at: time) else {
+      return nil
+    }
+    return (entries.first { $0.logTime > old.logTime }?.logTime ?? time).milliseconds / 1000
+  }
+
+  /// Whether the file lacks its end, as opposed to having been overwritten.
+  private func isCutOff(_ file: BackupFile) -> Bool {
+    do throws(LogError) {
+      return try !SnapshotReader(files, path: file.name).endsWithHeader()
+    } catch {
+      guard case .damaged(let damage) = error else { return false }
+      return damage.finding == "the file is truncated"
+    }
+  }
+
+  /// Restores from the files of one history.
+  private func state(until end: LogTime, load: (String) throws(NewerFormatError) -> Store?)
+    throws(RestoreError) -> RestoredState
+  {
+    let snapshots = try snapshots()
+    guard let oldest = snapshots.first else {
+      throw all.last { $0.kind == .snapshot }.map { .damaged(file: $0.name) } ?? .empty
+    }
     var earlier = snapshots.filter { $0.head.logTime <= end }
     while let last = earlier.last?.head, last.cluster != earlier.first?.head.cluster,
       wasRestored(last, after: end)
@@ -134,27 +261,46 @@ package struct BackupReader<Files: FileSystem> {
       if !hasIntact, file.createdAt <= end.milliseconds / 1000 { throw .damaged(file: file.name) }
     }
     for (name, head) in earlier.reversed() where head.cluster == best.head.cluster {
-      guard let store = load(name) else { continue }
+      let loaded: Store?
+      do throws(NewerFormatError) { loaded = try load(name) } catch {
+        throw .newerFormat(file: name, error)
+      }
+      guard let store = loaded else { continue }
       var state = RestoredState(
         store: store, position: head.position, membership: head.membership, base: head)
-      if try replay(&state, until: end) { return state }
-      let (index, hash) = (state.position.index, state.store.stateHash)
-      let heartbeats = self.heartbeats.filter { $0.state.cluster == head.cluster }
-      let idle = heartbeats.filter { $0.state.stateHash == hash }.map(\.time)
-      let known = idle.reduce(state.store.appliedTime, max)
-      if known > end { return state }
-      let hasLaterEntries = all.contains {
-        $0.kind != .heartbeat && $0.cluster == head.cluster && $0.entries.upperBound > index.number
-      }
-      guard !hasLaterEntries else {
-        throw .gap(after: known, until: snapshots.map(\.head.logTime).first { $0 > end })
-      }
-      state.completeUntil = known
-      state.hasLaterEpoch = all.contains { $0.cluster.epoch > head.cluster.epoch }
-      state.missingUntil = heartbeats.filter { $0.state.position.index > index }.map(\.time).max()
+      let (isPastEnd, damaged) = try replay(&state, until: end)
+      guard !isPastEnd else { return state }
+      let next = snapshots.map(\.head.logTime).first { $0 > end }
+      try explainEnd(of: &state, before: end, damaged: damaged, nextSnapshot: next)
       return state
     }
     throw .damaged(file: best.name)
+  }
+
+  /// Records why the replay stopped before `end`, or throws if later files depend on what is lost.
+  private func explainEnd(
+    of state: inout RestoredState, before end: LogTime, damaged: BackupFile?, nextSnapshot: LogTime?
+  ) throws(RestoreError) {
+    let (cluster, index) = (state.base.cluster, state.position.index)
+    let heartbeats = heartbeats.filter { $0.state.cluster == cluster }
+    let idle = heartbeats.filter { $0.state.stateHash == state.store.stateHash }.map(\.time)
+    let known = idle.reduce(state.store.appliedTime, max)
+    if known > end { return }
+    let later = all.filter {
+      $0.kind != .heartbeat && $0.cluster == cluster && $0.entries.upperBound > index.number
+    }
+    // A copy may be interrupted in several files at once. Otherwise only the second of `known` can
+    // be restored, which is the time that the error names.
+    if later.allSatisfy(isCutOff) {
+      let skipped = cutOffSnapshots.first { $0.createdAt >= known.milliseconds / 1000 }
+      state.cutOffFile = (later.first ?? skipped)?.name
+    } else if known.milliseconds / 1000 != end.milliseconds / 1000 {
+      throw damaged.map { .damaged(file: $0.name, intactUntil: known) }
+        ?? .gap(after: known, until: nextSnapshot)
+    }
+    state.completeUntil = known
+    state.hasLaterEpoch = (all + cutOffSnapshots).contains { $0.cluster.epoch > cluster.epoch }
+    state.missingUntil = heartbeats.filter { $0.state.position.index > index }.map(\.time).max()
   }
 
   private func checkIsReadable(_ file: BackupFile) throws(RestoreError) {
@@ -179,21 +325,29 @@ package struct BackupReader<Files: FileSystem> {
   }
 
   /// The snapshots with a readable header, oldest first.
-  private func snapshots() -> [(name: String, head: SnapshotDescriptor)] {
+  private func snapshots() throws(RestoreError) -> [(name: String, head: SnapshotDescriptor)] {
     let snapshots = all.filter { $0.kind == .snapshot }
-    return snapshots.sorted { $0.cluster.epoch < $1.cluster.epoch }.compactMap { file in
-      (try? SnapshotReader(files, path: file.name)).map { (file.name, $0.descriptor) }
+    var readable: [(name: String, head: SnapshotDescriptor)] = []
+    for file in snapshots.sorted(by: { $0.cluster.epoch < $1.cluster.epoch }) {
+      do throws(LogError) {
+        readable.append((file.name, try SnapshotReader(files, path: file.name).descriptor))
+      } catch {
+        if let newer = NewerFormatError(error) { throw .newerFormat(file: file.name, newer) }
+      }
     }
+    return readable
   }
 
   /// Applies the backed-up log entries to `state`, up to the time `end`.
-  /// - Returns: whether the replay reached an entry later than `end`.
-  private func replay(_ state: inout RestoredState, until end: LogTime) throws(RestoreError) -> Bool
+  /// - Returns: whether the replay reached an entry later than `end`, or else the corrupt file that
+  ///   stopped it, if any.
+  private func replay(_ state: inout RestoredState, until end: LogTime) throws(RestoreError)
+    -> (isPastEnd: Bool, damaged: BackupFile?)
   {
     var damaged: BackupFile?
     for file in all where file.kind == .log && file.cluster == state.base.cluster {
       guard file.entries.contains(state.position.index.next.number) else { continue }
-      guard let (entries, head) = read(file) else {
+      guard let (entries, head) = try read(file) else {
         damaged = file
         continue
       }
@@ -210,28 +364,38 @@ package struct BackupReader<Files: FileSystem> {
       guard state.store.stateHash == head.stateHash else { throw .damaged(file: file.name) }
       if let wanted {
         state = wanted
-        return true
+        return (true, nil)
       }
     }
-    guard let damaged else { return false }
-    try checkIsReadable(damaged)
-    throw .damaged(file: damaged.name)
+    if let damaged { try checkIsReadable(damaged) }
+    return (false, damaged)
   }
 
-  private func read(_ file: BackupFile) -> ([Entry], SnapshotDescriptor)? {
-    do {
+  /// Returns nil if the file is corrupt.
+  private func read(_ file: BackupFile) throws(RestoreError) -> ([Entry], SnapshotDescriptor)? {
+    var bytes: [UInt8] = []
+    let head: SnapshotDescriptor
+    do throws(LogError) {
       var fileReader = try SnapshotReader(files, path: file.name)
-      var bytes: [UInt8] = []
       while let chunk = try fileReader.next() {
         guard bytes.count < Limits.readBytes else { return nil }
         bytes += chunk
       }
-      var reader = ByteReader(bytes)
-      var entries: [Entry] = []
-      while reader.remaining > 0 { entries.append(try EntryFormat.read(from: &reader)) }
-      return (entries, fileReader.descriptor)
+      head = fileReader.descriptor
     } catch {
+      if let newer = NewerFormatError(error) { throw .newerFormat(file: file.name, newer) }
       return nil
     }
+    var reader = ByteReader(bytes)
+    var entries: [Entry] = []
+    do throws(BinaryDecodingError) {
+      while reader.remaining > 0 { entries.append(try EntryFormat.read(from: &reader)) }
+    } catch {
+      throw .newerFormat(file: file.name, NewerFormatError(error))
+    }
+    for entry in entries {
+      if let newer = NewerFormatError(entry) { throw .newerFormat(file: file.name, newer) }
+    }
+    return (entries, head)
   }
 }

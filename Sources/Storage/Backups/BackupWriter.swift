@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientProtocol
 internal import EntryFormat
 package import KeyValueStore
 package import RaftTypes
@@ -21,8 +22,16 @@ package struct BackupWriter<Files: FileSystem> {
 
   private func isOwn(_ file: BackupFile) -> Bool { file.cluster == cluster && file.node == node }
 
-  /// Lists this node's backup files and removes partial files left by a crash.
-  package func open() throws(FileSystemError) -> [BackupFile] {
+  /// This node's files since the last rollback. It neither continues nor deletes any others.
+  private func currentHistory(among names: [String]) -> (files: [BackupFile], since: UInt64) {
+    let all = BackupFile.all(names).filter { $0.cluster == cluster }
+    let isMarked = all.contains { $0.kind == .rollback }
+    let since = isMarked ? BackupRollback.all(in: all).last?.second ?? 0 : 0
+    return (all.filter { isOwn($0) && $0.kind != .rollback && $0.createdAt >= since }, since)
+  }
+
+  /// Reads what earlier processes have left, and removes the partial files of a crash.
+  package func open(snapshotInterval: UInt64) throws(FileSystemError) -> BackupJob.Outcome {
     let names = try files.list("")
     let suffix = ".partial"
     for name in names where name.hasSuffix(suffix) {
@@ -31,7 +40,24 @@ package struct BackupWriter<Files: FileSystem> {
       }
       try files.remove(name)
     }
-    return BackupFile.all(names).filter(isOwn)
+    let (own, since) = currentHistory(among: names)
+    let plan = BackupPlanner(own, snapshotInterval: snapshotInterval, header: header)
+    let all = BackupFile.all(names).filter { $0.cluster == cluster }
+    func latestSecond(of listed: [BackupFile]) -> UInt64 {
+      let heartbeats = listed.filter { $0.kind == .heartbeat }
+      let times = heartbeats.map { BackupFreshnessRecord($0, in: files)?.time }
+      let seconds = (times + [plan.previousRunEnd?.logTime]).map { ($0?.milliseconds ?? 0) / 1000 }
+      return min((seconds + listed.map(\.createdAt)).max() ?? 0, UInt64(UInt32.max))
+    }
+    return .opened(
+      plan, since: since, latestSecond: (latestSecond(of: own), latestSecond(of: all)),
+      rollback: all.last { $0.kind == .rollback }.map { Revision($0.entries.upperBound) })
+  }
+
+  /// Durably creates the marker of a rollback.
+  func mark(_ marker: BackupFile) throws(FileSystemError) {
+    if (try? files.open(marker.name)) == nil { try files.create(marker.name).sync() }
+    try files.syncDirectory("")
   }
 
   /// Reads a backup file's header. Returns nil if the file is missing, truncated or does not match
@@ -53,7 +79,7 @@ package struct BackupWriter<Files: FileSystem> {
   /// - Parameter end: the state after the last entry.
   package func write(
     _ entries: ArraySlice<Entry>, _ end: SnapshotDescriptor, now: UInt64
-  ) throws(LogError) -> BackupFile? {
+  ) throws -> BackupFile? {
     guard let first = entries.first else { return nil }
     var bytes = ByteWriter(capacity: entries.reduce(0) { $0 + EntryFormat.size(of: $1) })
     for entry in entries { EntryFormat.write(entry, to: &bytes) }
@@ -63,12 +89,13 @@ package struct BackupWriter<Files: FileSystem> {
   }
 
   /// Writes and verifies a snapshot.
-  /// - Parameter throttle: called with the size of each chunk written. May block.
+  /// - Parameter throttle: called with the size of each chunk before it is written. May block, or
+  ///   throw to abandon the snapshot.
   /// - Parameter canDecode: checks that the state in the named file can be loaded.
   package func write(
-    _ view: StoreView, _ descriptor: SnapshotDescriptor, now: UInt64, throttle: (Int) -> Void,
-    canDecode: (String) -> Bool
-  ) throws(LogError) -> BackupFile {
+    _ view: StoreView, _ descriptor: SnapshotDescriptor, now: UInt64,
+    throttle: (Int) throws -> Void, canDecode: (String) -> Bool
+  ) throws -> BackupFile {
     let file = file(.snapshot, from: 1, descriptor, now)
     try write(file, descriptor, SnapshotEncoder(view), throttle: throttle, canDecode: canDecode)
     return file
@@ -79,7 +106,7 @@ package struct BackupWriter<Files: FileSystem> {
   /// - Parameter snapshot: the snapshot from which a restore of `state` would start.
   package func writeHeartbeat(
     _ state: SnapshotDescriptor, at time: LogTime, after snapshot: BackupFile
-  ) throws(LogError) {
+  ) throws {
     try write(snapshot.heartbeat, state, [BackupFreshnessRecord(state: state, time: time).body])
   }
 
@@ -93,12 +120,15 @@ package struct BackupWriter<Files: FileSystem> {
 
   private func write(
     _ file: BackupFile, _ end: SnapshotDescriptor, _ chunks: some Sequence<[UInt8]>,
-    throttle: (Int) -> Void = { _ in }, canDecode: (String) -> Bool = { _ in true }
-  ) throws(LogError) {
+    throttle: (Int) throws -> Void = { _ in }, canDecode: (String) -> Bool = { _ in true }
+  ) throws {
     var writer = try SnapshotWriter(files, end, name: file.name)
     for chunk in chunks {
+      do { try throttle(chunk.count) } catch {
+        writer.cancel()
+        throw error
+      }
       try writer.append(chunk[...])
-      throttle(chunk.count)
     }
     _ = try writer.finish()
     do throws(LogError) {
@@ -114,20 +144,33 @@ package struct BackupWriter<Files: FileSystem> {
     }
   }
 
-  /// Deletes this node's old backups, keeping the newest `count` intact snapshots and all files
-  /// after the oldest of them. A corrupt snapshot is not counted, because a restore must fall back
-  /// to the snapshot before it.
-  /// - Parameter corrupt: snapshots known to be corrupt despite valid headers.
-  package func prune(keeping count: Int, corrupt: [BackupFile] = []) throws(FileSystemError) {
-    let own = BackupFile.all(try files.list("")).filter(isOwn)
-    let intact = own.filter {
-      $0.kind == .snapshot && !corrupt.contains($0) && header(of: $0) != nil
+  /// Deletes the oldest chains of this node and history, but never the newest. A corrupt snapshot
+  /// begins no chain, because a restore must fall back to the snapshot before it.
+  /// - Parameter count: given the number of chains, returns how many to keep.
+  /// - Returns: whether there was anything to delete.
+  @discardableResult
+  package func prune(_ retention: BackupJob.Retention, keeping count: (Int) -> Int)
+    throws(FileSystemError) -> Bool
+  {
+    guard let newest = retention.newest else { return false }
+    let own = currentHistory(among: try files.list("")).files.filter {
+      $0 == newest || $0.kind != .snapshot || $0.createdAt != retention.pendingSince
     }
-    let kept = intact.suffix(count).flatMap { [$0, $0.heartbeat] }
-    guard let oldest = kept.first?.entries.upperBound else { return }
-    for file in own where file.entries.upperBound <= oldest && !kept.contains(file) {
-      try files.remove(file.name)
+    // The newest comes last even if the clock has gone back since an idle cluster's last snapshot.
+    let snapshots = own.filter { $0.kind == .snapshot && $0 != newest } + [newest]
+    let intact = snapshots.filter { !retention.corrupt.contains($0) && header(of: $0) != nil }
+    let kept = (intact.suffix(max(1, count(intact.count))) + [newest]).flatMap {
+      [$0, $0.heartbeat]
     }
+    guard let oldest = kept.first?.entries.upperBound, !intact.isEmpty else { return false }
+    let expired = own.filter { $0.entries.upperBound <= oldest && !kept.contains($0) }
+    for file in expired {
+      // The other queue may be deleting the same files.
+      do throws(FileSystemError) { try files.remove(file.name) } catch {
+        guard case .notFound = error else { throw error }
+      }
+    }
+    return !expired.isEmpty
   }
 }
 

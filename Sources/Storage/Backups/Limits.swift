@@ -1,5 +1,7 @@
 /// Timing and size limits for backups.
 package enum Limits {
+  /// The elections since a start after which a directory that appears late still shows a rollback.
+  static let rememberedTerms = 256
   /// The maximum time in seconds that log entries are buffered before being written to a backup
   /// file; reaching `logBytes` triggers the write sooner. A busy cluster thus writes 8,640 files a
   /// day, and its backup lags by up to ten seconds.
@@ -8,6 +10,10 @@ package enum Limits {
   /// The maximum number of batches of log entries that may wait for a slow backup disk, about 128
   /// MiB in total. Further batches are dropped.
   package static let waitingLogs = 16
+  /// How many seconds a job of the log queue may take before the directory counts as hung.
+  static let hungSeconds = 20
+  /// The inodes that backups leave free on the data's disk: far more than a node has files.
+  static let reservedInodes = 256
   /// The minimum delay before retrying a failed snapshot, which may fill the disk on every attempt.
   static let retrySeconds: UInt64 = 60
   /// The minimum interval in seconds between backup verifications. Shorter than `logSeconds`, so
@@ -23,6 +29,8 @@ package enum Limits {
   /// If a node cannot confirm with a quorum that its state is current for this many seconds, it
   /// reports its backups as failing. An ordinary election is far too short to trigger this.
   package static let unconfirmedSeconds = 30
+  /// The timeout in seconds of one such confirmation, which spans an ordinary election.
+  package static let confirmSeconds: UInt64 = 5
   /// The maximum time in seconds for writing and copying the last backup files at shutdown. Must
   /// stay below systemd's 15-second stop timeout.
   package static let stopSeconds = 10

@@ -149,6 +149,14 @@ enum Limits {
   /// time) only if the bucket has at most this many IDs, because the search is linear. In a larger
   /// bucket, the stale ID stays until the bucket is checked.
   static let expiryBucketSearch = 1024
+  /// The memory of a version's metadata and its place in a tree.
+  static let versionOverheadBytes = 80
+  /// The versions that one search for an early compaction visits, in about 10 ms. Freeing as many
+  /// takes a few seconds.
+  static let historySearch = 200_000
+  /// A clock of at least this many microseconds, in the year 2255, gives no fencing token. That
+  /// leaves 2^40 further tokens below 2^53, the limit of JavaScript's integers.
+  static let timedToken: UInt64 = 1 << 53 - 1 << 40
   /// The size of each snapshot chunk except the last. A busy link transfers one in about 2 ms.
   static let chunkBytes = 256 << 10
   /// When a snapshot record spans two chunks, the decoder first copies this many bytes of the

@@ -10,11 +10,27 @@ enum Limits {
   /// Steps of 16 MiB cut that delay to at most 7 ms without making the removal slower.
   static let shrinkStep = 16 << 20
 
+  /// A background write takes longer steps if a sync of one step, about 3 ms of data, takes longer
+  /// than this.
+  static let slowSync = Duration.milliseconds(10)
+  /// The most steps per sync. At 100 ms a sync, steps of 1 MiB then outpace `BackgroundThrottle`.
+  static let stepsPerSync = 16
+
+  /// A node needs about five new files at a time. The rest is time for an operator to react.
+  static let fewInodes = 100
+  /// Free bytes that suffice for any single write or allocation: four log segments.
+  static let ampleSpace = 256 << 20
+
   /// The maximum number of attempts to lock the data directory. An attempt can collide with
   /// `DirectoryLock.holder(of:)`, but that holds the lock only for microseconds. If 50 attempts 2
   /// ms apart all fail, another process really is using the directory.
   static let lockAttempts = 50
   static let lockRetryMicroseconds: UInt32 = 2000
+
+  /// The files of a directory that a node keeps in memory, and the size of the largest: enough for
+  /// keys, certificates, configuration and the claims of hundreds of addresses.
+  static let rememberedFiles = 1024
+  static let rememberedBytes = 64 << 10
 
   /// The maximum bytes read from a /proc file. Enough for 10,000 lines of /proc/locks at about 60
   /// bytes each.

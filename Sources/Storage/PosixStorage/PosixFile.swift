@@ -11,10 +11,13 @@ public import WriteAheadLog
 public final class PosixFile: StoredFile, Sendable {
   private let descriptor: FileDescriptor
   private let path: String
+  private let root: String
   // Created on the first O_DIRECT write.
   private let directWriter: Mutex<DirectIOWriter?> = Mutex(nil)
+  private let pacer = Mutex(SyncPacer())
 
-  init(_ descriptor: FileDescriptor, path: String) {
+  init(_ descriptor: FileDescriptor, path: String, root: String) {
+    self.root = root
     self.descriptor = descriptor
     self.path = path
   }
@@ -79,7 +82,7 @@ public final class PosixFile: StoredFile, Sendable {
   /// Calls pwrite(2) until all bytes are written.
   public func write(_ bytes: Bytes, at offset: Int) throws(FileSystemError) {
     invalidateCachedSector()
-    try posix("pwrite", path) {
+    try posix("pwrite", path, on: root) {
       try bytes.withUnsafeBytes { buffer in
         var done = 0
         while done < buffer.count {
@@ -102,7 +105,7 @@ public final class PosixFile: StoredFile, Sendable {
     switch outcome {
     case .written: break
     case .unsupported: try write(bytes, at: offset)
-    case .failed(let code): throw FileSystemError(code, "pwrite", path)
+    case .failed(let code): throw FileSystemError(code, "pwrite", path, on: root)
     }
   }
 
@@ -115,12 +118,28 @@ public final class PosixFile: StoredFile, Sendable {
   /// metadata, making fdatasync(2) wait for the journal.
   public func allocate(_ size: Int, rest: (Int) -> Void) throws(FileSystemError) {
     guard size > 0 else { return try truncate(to: 0) }
+    try reserve(size)
+    try writeZeros(size, rest)
+    try truncate(to: size)
+  }
+
+  /// Reserves the blocks with posix_fallocate(3), and writes nothing.
+  public func reserve(_ size: Int) throws(FileSystemError) {
+    guard size > 0 else { return }
     invalidateCachedSector()
     var code = EINTR
     while code == EINTR { code = posix_fallocate(descriptor.rawValue, 0, off_t(size)) }
-    guard code == 0 else { throw FileSystemError(Errno(rawValue: code), "posix_fallocate", path) }
-    try writeZeros(size, rest)
-    try truncate(to: size)
+    guard code == 0 else {
+      throw FileSystemError(Errno(rawValue: code), "posix_fallocate", path, on: root)
+    }
+  }
+
+  /// Syncs, unless `SyncPacer` finds that this disk is better served by fewer syncs.
+  public func endStep() throws(FileSystemError) {
+    guard pacer.withLock({ $0.isDueAfterStep() }) else { return }
+    let start = SuspendingClock.now
+    try sync()
+    pacer.withLock { $0.recordSync(taking: start.duration(to: .now)) }
   }
 
   // Fills the file with `size` zero bytes. The writes bypass the page cache, which saves memory and
@@ -130,7 +149,7 @@ public final class PosixFile: StoredFile, Sendable {
     for start in stride(from: 0, to: size, by: Limits.zeroFillChunkSize) {
       let chunk = zeros[..<min(Limits.zeroFillChunkSize, size - start)]
       try writeThrough(chunk, at: start)
-      try sync()
+      try endStep()
       throttle(chunk.count)
     }
   }

@@ -7,7 +7,7 @@ public import WriteAheadLog
 ///
 /// Files are created with mode 0600 and directories with 0700, however permissive the umask. Files
 /// created by root belong to the owner of their directory. Interrupted calls and short reads and
-/// writes are retried. `ENOSPC` and `EDQUOT` become `.noSpace`.
+/// writes are retried. `ENOSPC`, `EDQUOT` and `EFBIG` become errors with a `shortage`.
 public struct PosixFileSystem: FileSystem, Sendable {
   /// The mode in which files are opened. Inspection tools use `readOnly`.
   public enum Access: Sendable {
@@ -17,6 +17,8 @@ public struct PosixFileSystem: FileSystem, Sendable {
   /// The data directory.
   public let root: String
   private let access: Access
+  /// If set, no file is opened or changed while `root` leads to another directory than it locked.
+  package var keeper: DataDirectoryKeeper?
 
   /// - Parameter root: the path of the data directory. All methods except `makeRoot` require the
   ///   directory to exist.
@@ -58,11 +60,11 @@ public struct PosixFileSystem: FileSystem, Sendable {
   private func openFile(
     _ path: String, _ mode: FileDescriptor.AccessMode, _ options: FileDescriptor.OpenOptions
   ) throws(FileSystemError) -> PosixFile {
-    let full = absolute(path)
-    let descriptor = try posix("open", path) {
+    let full = try owned(path)
+    let descriptor = try posix("open", path, on: root) {
       try FileDescriptor.open(full, mode, options: options, permissions: .ownerReadWrite)
     }
-    return PosixFile(descriptor, path: path)
+    return PosixFile(descriptor, path: path, root: root)
   }
 
   /// Whether the existing file at `path` supports O_DIRECT (open(2)). If not,
@@ -96,13 +98,13 @@ public struct PosixFileSystem: FileSystem, Sendable {
       // Keep the size aligned: truncating within a block would force a write.
       size = (size - 1) / Limits.shrinkStep * Limits.shrinkStep
       try file.truncate(to: size)
-      try file.sync()
+      try file.endStep()
     }
   }
 
   /// Calls mkdir(2). An existing directory is not an error.
   public func createDirectory(_ path: String) throws(FileSystemError) {
-    _ = try makeDirectory(absolute(path))
+    _ = try makeDirectory(owned(path))
   }
 
   /// Returns the names in a directory, unsorted and without "." and "..".
@@ -118,25 +120,27 @@ public struct PosixFileSystem: FileSystem, Sendable {
         guard errno == 0 else { throw FileSystemError(Errno(rawValue: errno), "readdir", path) }
         return names
       }
-      let name = withUnsafePointer(to: &entry.pointee.d_name) { field in
-        field.withMemoryRebound(to: CChar.self, capacity: Int(NAME_MAX) + 1) {
-          String(cString: $0)
-        }
-      }
+      let name = Self.name(of: entry)
       if name != ".", name != ".." { names.append(name) }
+    }
+  }
+
+  static func name(of entry: UnsafeMutablePointer<dirent>) -> String {
+    withUnsafePointer(to: &entry.pointee.d_name) { field in
+      field.withMemoryRebound(to: CChar.self, capacity: Int(NAME_MAX) + 1) { String(cString: $0) }
     }
   }
 
   /// Atomically renames a file with rename(2), replacing any existing target.
   public func rename(_ path: String, to target: String) throws(FileSystemError) {
-    guard Glibc.rename(absolute(path).string, absolute(target).string) == 0 else {
+    guard Glibc.rename(try owned(path).string, absolute(target).string) == 0 else {
       throw FileSystemError(Errno(rawValue: errno), "rename", path)
     }
   }
 
   /// Removes a file with unlink(2).
   public func remove(_ path: String) throws(FileSystemError) {
-    guard unlink(absolute(path).string) == 0 else {
+    guard unlink(try owned(path).string) == 0 else {
       throw FileSystemError(Errno(rawValue: errno), "unlink", path)
     }
   }
@@ -148,11 +152,45 @@ public struct PosixFileSystem: FileSystem, Sendable {
 
   /// The free disk space in bytes available to an unprivileged process, from statvfs(3).
   public func freeSpace() throws(FileSystemError) -> Int {
-    var status = statvfs()
-    guard statvfs(root, &status) == 0 else {
+    guard let usage = VolumeUsage(of: root) else {
       throw FileSystemError(Errno(rawValue: errno), "statvfs", "")
     }
-    return Int(clamping: status.f_bavail) * Int(clamping: status.f_frsize)
+    return usage.freeBytes
+  }
+
+  /// Mentions the blocks that are reserved for root, if there are many.
+  public func lackOfSpace(for path: String) -> FileSystemError {
+    FileSystemError(.noSpace, "write", path, on: root)
+  }
+
+  /// Completes a sentence about the node if its file system is running out of inodes.
+  package var inodeWarning: String? {
+    guard let free = VolumeUsage(of: root)?.freeInodes, free < Limits.fewInodes else { return nil }
+    return "has only \(free) free inodes on its data volume: \(SpaceShortage.inodes.remedy)"
+  }
+
+  /// Completes a sentence about the node if its limit is too low for a log segment or a snapshot.
+  package static func fileSizeWarning(snapshot bytes: UInt64?) -> String? {
+    var limit = rlimit()
+    guard getrlimit(__rlimit_resource_t(RLIMIT_FSIZE.rawValue), &limit) == 0,
+      limit.rlim_cur < max(UInt64(LogOptions().segmentSize), bytes ?? 0)
+    else { return nil }
+    return "has a file size limit of \(limit.rlim_cur >> 20) MiB, less than a log segment or a "
+      + "snapshot may need: \(SpaceShortage.fileSize.remedy)"
+  }
+
+  /// Calls stat(2).
+  public func status(of path: String) throws(FileSystemError) -> FileStatus {
+    var status = stat()
+    guard stat(try owned(path).string, &status) == 0 else {
+      throw FileSystemError(Errno(rawValue: errno), "stat", path)
+    }
+    return FileStatus(id: UInt64(status.st_ino), size: Int(status.st_size))
+  }
+
+  private func owned(_ path: String) throws(FileSystemError) -> FilePath {
+    guard keeper?.displaced == nil else { throw .notFound(path: path) }
+    return absolute(path)
   }
 
   private func absolute(_ path: String) -> FilePath {
@@ -166,7 +204,8 @@ public struct PosixFileSystem: FileSystem, Sendable {
       return true
     }
     guard errno == EEXIST else {
-      throw FileSystemError(Errno(rawValue: errno), "mkdir", path.string)
+      let (code, parent) = (Errno(rawValue: errno), path.removingLastComponent().string)
+      throw FileSystemError(code, "mkdir", path.string, on: parent)
     }
     return false
   }

@@ -37,7 +37,7 @@ struct ChecksummedFile {
     }
   }
 
-  private func framed(_ bytes: Bytes) -> [UInt8] {
+  func framed(_ bytes: Bytes) -> [UInt8] {
     var writer = ByteWriter()
     writer.write(Checksum.crc32c(bytes))
     writer.write(raw: bytes)

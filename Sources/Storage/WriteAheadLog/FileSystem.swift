@@ -17,6 +17,9 @@ public protocol FileSystem {
   /// Opens an existing file, or throws `.notFound`.
   func open(_ path: String) throws(FileSystemError) -> File
 
+  /// Describes the file that `path` names now, or throws `.notFound`.
+  func status(of path: String) throws(FileSystemError) -> FileStatus
+
   /// Creates a directory if it does not exist.
   func createDirectory(_ path: String) throws(FileSystemError)
 
@@ -40,6 +43,9 @@ public protocol FileSystem {
 
   /// Bytes that this process may still write to the disk.
   func freeSpace() throws(FileSystemError) -> Int
+
+  /// The error for a file that does not fit into `freeSpace`.
+  func lackOfSpace(for path: String) -> FileSystemError
 }
 
 /// An open file of a `FileSystem`. Offsets and sizes are in bytes.
@@ -68,6 +74,14 @@ public protocol StoredFile {
   ///   throttle.
   func allocate(_ size: Int, rest: (_ bytes: Int) -> Void) throws(FileSystemError)
 
+  /// Like `allocate` for an empty file, but in constant time. The first write to each block may
+  /// then be slower.
+  func reserve(_ size: Int) throws(FileSystemError)
+
+  /// Ends one step of a large background write, so that its data does not pile up and delay the
+  /// log's syncs. Promises no durability. A failure counts as one of `sync`.
+  func endStep() throws(FileSystemError)
+
   /// Truncates or extends the file to `size`.
   func truncate(to size: Int) throws(FileSystemError)
 
@@ -79,6 +93,12 @@ public protocol StoredFile {
 extension StoredFile {
   /// Preallocates the file without throttling.
   public func allocate(_ size: Int) throws(FileSystemError) { try allocate(size) { _ in } }
+
+  /// Default implementation that also writes the zeros.
+  public func reserve(_ size: Int) throws(FileSystemError) { try allocate(size) }
+
+  /// Default implementation that syncs every step.
+  public func endStep() throws(FileSystemError) { try sync() }
 
   /// Default implementation that does not reuse the buffer.
   public func read(
@@ -94,6 +114,21 @@ extension StoredFile {
 }
 
 extension FileSystem {
+  /// Default implementation, which cannot tell a file from one that has replaced it.
+  public func status(of path: String) throws(FileSystemError) -> FileStatus {
+    FileStatus(id: 0, size: try open(path).size())
+  }
+
+  func statusIfExists(of path: String) throws(FileSystemError) -> FileStatus? {
+    do { return try status(of: path) } catch {
+      guard case .notFound = error else { throw error }
+      return nil
+    }
+  }
+
+  /// Default implementation for file systems without reserved blocks.
+  public func lackOfSpace(for path: String) -> FileSystemError { .noSpace(path: path) }
+
   /// Whether `path` names something that can be opened.
   func exists(_ path: String) throws(FileSystemError) -> Bool {
     do {

@@ -4,12 +4,23 @@ public enum FileSystemError: Error, Equatable, Sendable {
   case notFound(path: String)
   /// The path already exists.
   case exists(path: String)
-  /// The disk or quota is full. The operation can be retried once space is available. A failed
+  /// The disk is full. The operation can be retried once space is available. A failed
   /// write may have partly reached the disk.
   case noSpace(path: String)
+  /// Like `noSpace`, for a shortage of something other than free bytes.
+  case exhausted(SpaceShortage, path: String)
   /// Any other failure: `code` is the errno of the system call `operation`. After a failed write or
   /// sync the file's content is unknown, even if a later call succeeds.
   case io(path: String, operation: String, code: Int32)
+
+  /// What the file system has run out of, or nil if the error has another cause.
+  public var shortage: SpaceShortage? {
+    switch self {
+    case .noSpace: .bytes
+    case .exhausted(let shortage, _): shortage
+    case .notFound, .exists, .io: nil
+    }
+  }
 }
 
 extension FileSystemError: CustomStringConvertible {
@@ -17,7 +28,8 @@ extension FileSystemError: CustomStringConvertible {
     switch self {
     case .notFound(let path): "\(path): no such file"
     case .exists(let path): "\(path): the file exists"
-    case .noSpace(let path): "\(path): no space left on the disk"
+    case .noSpace(let path): "\(path): \(SpaceShortage.bytes)"
+    case .exhausted(let shortage, let path): "\(path): \(shortage); \(shortage.remedy)"
     case .io(let path, let operation, let code):
       "\(path): \(operation) failed: \(Self.cause(of: code))"
     }
@@ -34,8 +46,7 @@ extension FileSystemError: CustomStringConvertible {
     case 21: "is a directory"
     case 23, 24:
       "too many open files; raise the limit (ulimit -n, or LimitNOFILE in the systemd unit)"
-    case 27: "file too large"
-    case 30: "read-only file system"
+    case 30: "read-only file system; if the kernel remounted it after an error, dmesg says why"
     case _: "error \(code)"
     }
   }

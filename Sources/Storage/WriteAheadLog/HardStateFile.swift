@@ -29,12 +29,13 @@ struct HardStateFile<Files: FileSystem> {
 
   /// Creates the file with an empty hard state (term 0, no vote). The caller must sync the
   /// directory.
-  static func create(_ files: Files, _ identity: DiskIdentity) throws(FileSystemError) {
+  static func create(_ files: Files, _ identity: DiskIdentity, _ term: Term) throws(FileSystemError)
+  {
     try files.removeIfExists(OnDiskFormat.hardStateFile)
     let file = try files.create(OnDiskFormat.hardStateFile)
     try file.allocate(MirroredSectors.fileSize)
     var stateFile = HardStateFile(file: file, identity: identity, generation: 0, hardState: .blank)
-    try stateFile.save(.blank)
+    try stateFile.save(HardState(term: term, vote: nil))
   }
 
   /// Overwrites or creates the file with `hardState`. Used when the disk gets a new incarnation ID

@@ -14,10 +14,14 @@ enum IdentityFile {
     // directory that lost its identity file.
     let path = OnDiskFormat.identityPartial
     let file = try files.exists(path) ? try files.open(path) : try files.create(path)
-    let sector = mirror.encode(encode(identity), generation: 1)
-    try file.write((sector + sector)[...], at: 0)
+    try file.write(contents(identity)[...], at: 0)
     try file.sync()
     try files.syncDirectory("")
+  }
+
+  static func contents(_ identity: DiskIdentity) -> [UInt8] {
+    let sector = mirror.encode(encode(identity), generation: 1)
+    return sector + sector
   }
 
   static func commit(_ files: some FileSystem) throws(FileSystemError) {

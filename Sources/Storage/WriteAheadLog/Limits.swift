@@ -45,9 +45,16 @@ enum Limits {
   /// ms on a slow disk.
   static let snapshotUnsyncedAtShutdown = 16 << 20
 
+  /// The maximum unsynced bytes of a snapshot that is being received. One sync of gigabytes at the
+  /// end would make the disk look hung. Smaller steps would slow the transfer.
+  static let receivedSnapshotUnsynced = 16 << 20
+
   /// The bytes per write when creating the reserve file, which sets aside disk space for use when
   /// the disk is full. Larger writes are no faster.
   static let reserveWriteSize = 1 << 20
+
+  /// The bytes per read and write when a lost file is copied. Larger ones are no faster.
+  static let rewriteChunk = 1 << 20
 
   /// The maximum length in bytes of one member address in the `addresses` file.
   static let address = 300

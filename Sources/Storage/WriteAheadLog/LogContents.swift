@@ -17,13 +17,14 @@ public struct LogContents: Equatable, Sendable {
   public private(set) var damages: [CorruptionReport] = []
   /// Whether reading stopped at unreadable data, so that `slots` may be only a prefix of the log.
   public private(set) var isLogCut = false
-  /// Where the log ended at the last clean stop. No entry up to there is a torn write.
+  /// Where the log ended when it was last idle or stopped. No entry up to there is a torn write.
   package private(set) var syncedEnd = LogPosition.origin
   /// Whether at least one segment header was read.
   private var hasLog = false
   private var replay = LogReplay(base: .origin)
 
-  /// Reads a whole directory, changing nothing. Throws like `LogInspection.run`.
+  /// Reads a whole directory, changing nothing. Throws like `LogInspection.run`, and also if a
+  /// later release wrote something that this one cannot interpret.
   public init(_ files: some FileSystem) throws(LogError) {
     var findings: [LogInspectionResult] = []
     try LogInspection(files).run { findings.append($0) }
@@ -31,6 +32,7 @@ public struct LogContents: Equatable, Sendable {
       preconditionFailure("LogContents: an inspection begins with the identity")
     }
     self.init(identity, findings.dropFirst())
+    if let report = damages.first(where: \.isNewerFormat) { throw .damaged(report) }
     syncedEnd = SyncedEndFile.read(files) ?? .origin
   }
 

@@ -24,7 +24,17 @@ public enum LogError: Error, Equatable, Sendable {
   init(_ error: FileSystemError) {
     switch error {
     case .noSpace(let path): self = .diskFull(path: path)
-    case .notFound, .exists, .io: self = .file(error)
+    case .exhausted, .notFound, .exists, .io: self = .file(error)
+    }
+  }
+
+  /// What the file system has run out of, if that is the cause and the operation can be retried.
+  /// Every shortage is handled like `diskFull`.
+  public var shortage: SpaceShortage? {
+    switch self {
+    case .diskFull: .bytes
+    case .file(let error): error.shortage
+    case .poisoned, .damaged, .unsupportedVersion, .foreign, .alreadyFormatted: nil
     }
   }
 }
@@ -75,7 +85,7 @@ public struct CorruptionReport: Hashable, Sendable, CustomStringConvertible {
   /// while a majority of nodes is healthy.
   public static let rejoin =
     "if the other nodes have a quorum, empty the data directory and start the node to "
-    + "resynchronize it"
+    + "resynchronize it; otherwise see kvctl recover plan"
 
   public var description: String { "\(path) at byte \(offset): \(finding); \(remedy)" }
 }

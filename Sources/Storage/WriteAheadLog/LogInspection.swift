@@ -29,20 +29,31 @@ public struct LogInspection<Files: FileSystem> {
       reportingErrors(visit) { () throws(LogError) in try inspectSnapshot(position, visit) }
     }
     var end = LogPosition.origin
+    var unknownLevel: (index: LogIndex, report: CorruptionReport)?
     try inspectSegments(identity) { result in
+      visit(result)
       switch result {
       case .segment(let segment): end = segment.base
-      case .record(let record, _), .faulty(let record): if !record.isFill { end = record.last }
+      case .record(let record, _), .faulty(let record):
+        if !record.isFill { end = record.last }
+        // An entry that a later leader has overwritten never took effect.
+        if !record.isFill, record.first.index <= unknownLevel?.index ?? .zero { unknownLevel = nil }
+        guard unknownLevel == nil, case .record(_, let entries) = result else { return }
+        for entry in entries where unknownLevel == nil {
+          unknownLevel = NewerFormatError(entry).map {
+            (entry.index, $0.report(path: record.path, offset: record.offset))
+          }
+        }
       case .identity, .ballot, .snapshot, .tornTail, .damage: break
       }
-      visit(result)
     }
+    if let unknownLevel { visit(.damage(unknownLevel.report)) }
     guard let syncedEnd, (snapshots + [end]).allSatisfy({ $0 < syncedEnd }) else { return }
     visit(
       .damage(
         CorruptionReport(
           path: OnDiskFormat.syncedEndFile, offset: 0,
-          finding: "the log ends at \(end), but it ended at \(syncedEnd) at a clean stop",
+          finding: "the log ends at \(end), but it was synced up to \(syncedEnd)",
           remedy: "a leader resends the entries; if none is elected, see kvctl recover plan")))
   }
 
@@ -141,7 +152,7 @@ public struct LogInspection<Files: FileSystem> {
     do {
       visit(.record(description, entries: try RecordBody.decode(body, as: record.header)))
     } catch {
-      throw .damaged(CorruptionReport(path: path, offset: description.offset, finding: "\(error)"))
+      throw .damaged(NewerFormatError(error).report(path: path, offset: description.offset))
     }
   }
 
@@ -153,7 +164,9 @@ public struct LogInspection<Files: FileSystem> {
     } catch {
       switch error {
       case .damaged(let damage): visit(.damage(damage))
-      case .poisoned, .diskFull, .unsupportedVersion, .foreign, .alreadyFormatted, .file:
+      case .unsupportedVersion(let path, let found, _):
+        visit(.damage(NewerFormatError(feature: "format version \(found)").report(path: path)))
+      case .poisoned, .diskFull, .foreign, .alreadyFormatted, .file:
         visit(.damage(CorruptionReport(path: "", offset: 0, finding: "\(error)")))
       }
     }

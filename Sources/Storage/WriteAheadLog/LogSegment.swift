@@ -7,5 +7,13 @@ struct LogSegment {
   /// The highest index in any record of the segment. The segment is obsolete once the log is
   /// compacted through this index.
   var highestIndex: LogIndex
+  /// Synced records that the file must still have: the last one at the previous check of the files,
+  /// the first one after it, and the last one.
+  var landmarks: [RecordHeader] = []
   var path: String { OnDiskFormat.segmentPath(sequence) }
+
+  mutating func noteSynced(_ record: RecordHeader?) {
+    guard let record else { return }
+    if landmarks.count < 3 { landmarks.append(record) } else { landmarks[2] = record }
+  }
 }

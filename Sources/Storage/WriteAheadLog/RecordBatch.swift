@@ -24,6 +24,8 @@ struct RecordBatch {
   private(set) var start: Int
   private(set) var chain: UInt32
   private(set) var compressor: RecordCompressor
+  /// The header of the last sealed record.
+  private(set) var lastRecord: RecordHeader?
   private let sequence: UInt64
   private var open: UnsealedRecord?
 
@@ -104,7 +106,7 @@ struct RecordBatch {
     buffer.write(zeros: copy + size - buffer.count)
     buffer.patch(size, at: record.head) { header.write(for: .head, over: $0) }
     buffer.patch(size, at: copy) { header.write(for: .copy, over: $0) }
-    chain = header.checksum
+    (chain, lastRecord) = (header.checksum, header)
   }
 
   /// Writes the records at `start`, zero-padded to a sector boundary because only whole sectors can

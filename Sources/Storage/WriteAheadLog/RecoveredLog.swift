@@ -161,6 +161,7 @@ struct RecoveredLog<Files: FileSystem> {
       try apply(record, scanner.path, &notes)
       guard !needsFullReplay else { return }
       segment.highestIndex = max(segment.highestIndex, record.header.last)
+      segment.noteSynced(record.header)
     }
     segments.append(segment)
     if let next {
@@ -216,10 +217,7 @@ struct RecoveredLog<Files: FileSystem> {
         try RecordBody.decode(body, as: header)
       }
     } catch {
-      throw .damaged(
-        CorruptionReport(
-          path: path, offset: header.offset, finding: "unsupported record: \(error)",
-          remedy: "run the Quoin version that wrote it"))
+      throw .damaged(NewerFormatError(error).report(path: path, offset: header.offset))
     }
     // If this record overwrites entries that replay skipped, the log must be replayed again without
     // skipping.

@@ -16,10 +16,10 @@ public struct Recovery: Equatable, Sendable {
   /// Repairs and warnings from recovery, in order, to be shown to the operator.
   public let notes: [LogRecoveryDiagnostic]
   /// Nothing on the disk proves that the entries from this index on were synced, so their faulty
-  /// slots may be a torn write rather than corruption. They are the last batch of appends, unless a
-  /// clean stop followed it.
+  /// slots may be a torn write rather than corruption. They are the last batch of appends, unless
+  /// an idle second or a clean stop followed it.
   package var possiblyTornFrom: LogIndex?
-  /// Where the log ended at a clean stop, if the disk has since lost entries up to there.
+  /// The recorded end of the synced log, if the disk has since lost entries up to there.
   package var lostEnd: LogPosition?
   /// For each of the first slots, the weight of a command that `LogLoadLimit` left empty, or zero.
   package var unloadedWeights: [UInt32] = []

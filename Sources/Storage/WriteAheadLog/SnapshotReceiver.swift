@@ -55,7 +55,16 @@ public struct SnapshotReceiver<Files: FileSystem> {
     } catch {
       throw LogError(error)
     }
+    let step = received / Limits.receivedSnapshotUnsynced
     received += newBytes.count
+    guard received / Limits.receivedSnapshotUnsynced > step else { return received }
+    do {
+      try file.endStep()
+    } catch {
+      // As in `finish`, no later transfer may resume from a file whose sync failed.
+      cancel()
+      throw LogError(error)
+    }
     return received
   }
 

@@ -102,7 +102,7 @@ public struct SnapshotWriter<Files: FileSystem> {
     guard framer.size - synced >= maxUnsyncedBytes else { return }
     synced = framer.size
     do {
-      try file.sync()
+      try file.endStep()
     } catch {
       throw Self.abandon(files, partial, error)
     }

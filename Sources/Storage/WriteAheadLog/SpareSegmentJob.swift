@@ -1,9 +1,13 @@
-/// A background job that preallocates a file for a future log segment (a spare), or recycles or
-/// removes an obsolete file. A job syncs a directory or writes 64 MiB of zeros, which is too slow
-/// for the thread that writes the log.
+internal import BinaryCodec
+internal import Determinism
+
+/// A background job that preallocates a file for a future log segment (a spare), fills the reserve
+/// file, or recycles or removes an obsolete file. A job syncs a directory or writes 64 MiB, which
+/// is too slow for the thread that writes the log.
 public struct SpareSegmentJob: Hashable, Sendable {
   enum FileOperation: Hashable, Sendable {
     case create
+    case fillReserve
     /// Turns an obsolete segment into a spare, reusing its allocated blocks.
     case recycle(path: String)
     case remove(path: String)
@@ -22,9 +26,31 @@ public struct SpareSegmentJob: Hashable, Sendable {
   ) throws(FileSystemError) {
     switch action {
     case .create: try create(on: files, throttle: rest)
+    case .fillReserve: try fillReserve(on: files, throttle: rest)
     case .recycle(let path): try recycle(path, on: files)
     case .remove(let path): try remove(path, on: files)
     }
+  }
+
+  // Uses random data, because zeros would reserve no space on compressing file systems such as ZFS
+  // and btrfs. Writes the beginning last, because a start takes that as proof of a filled file.
+  private func fillReserve(
+    on files: some FileSystem, throttle: (Int) -> Void
+  ) throws(FileSystemError) {
+    let file = try files.open(OnDiskFormat.reserveFile)
+    var random = SeededRandom(seed: UInt64(size))
+    for start in stride(from: 0, to: size, by: Limits.reserveWriteSize).reversed() {
+      var bytes = [UInt8](repeating: 0, count: min(Limits.reserveWriteSize, size - start))
+      bytes.withUnsafeMutableBytes { buffer in
+        for offset in stride(from: 0, to: buffer.count - 7, by: 8) {
+          buffer.storeBytes(of: random.next(), toByteOffset: offset, as: UInt64.self)
+        }
+      }
+      try file.writeThrough(bytes[...], at: start)
+      throttle(bytes.count)
+    }
+    try file.sync()
+    try files.syncDirectory("")
   }
 
   private func recycle(_ path: String, on files: some FileSystem) throws(FileSystemError) {

@@ -1,6 +1,3 @@
-internal import BinaryCodec
-internal import Determinism
-
 /// Manages spares (preallocated files for future log segments) and the reserve file, which sets
 /// aside disk space for emergencies.
 ///
@@ -12,6 +9,11 @@ struct SpareSegmentPool<Files: FileSystem> {
   let options: LogOptions
   private(set) var spares: [SpareSegment]
   private(set) var hasReserve: Bool
+  /// False from the reserve file's creation until a job is ordered to fill it.
+  private var isReserveFilled = true
+  /// Set during a shortage that the free bytes do not show. The reserve file would take back the
+  /// inode or the quota that a snapshot needs, so it waits for a new spare or a compaction.
+  private var isReserveDeferred = false
   private var nextNumber: UInt64
   /// Obsolete files, oldest first. Each is durably removed before the next, so that a crash never
   /// leaves a gap in the log.
@@ -31,6 +33,7 @@ struct SpareSegmentPool<Files: FileSystem> {
   /// missing.
   mutating func reserve(_ sizes: [Int]) throws(LogError) {
     guard !sizes.isEmpty else { return }
+    forgetMissingFiles()
     var free = spares.map(\.size).sorted()
     for size in sizes.sorted() {
       if let fit = free.firstIndex(where: { $0 >= size }) {
@@ -44,7 +47,8 @@ struct SpareSegmentPool<Files: FileSystem> {
   /// Removes and returns the smallest spare of at least `size` bytes.
   mutating func take(_ size: Int) -> SpareSegment? {
     let fitting = spares.indices.filter { spares[$0].size >= size }
-    guard let best = fitting.min(by: { spares[$0].size < spares[$1].size }) else { return nil }
+    let rank = { [spares] (index: Int) in (spares[index].size, spares[index].isZeroed ? 0 : 1) }
+    guard let best = fitting.min(by: { rank($0) < rank($1) }) else { return nil }
     return spares.remove(at: best)
   }
 
@@ -69,6 +73,32 @@ struct SpareSegmentPool<Files: FileSystem> {
     spares.removeLast(max(0, spares.count - 1))
   }
 
+  /// Stops counting on files that something else has deleted or truncated. None of them held data.
+  /// - Returns: Whether a start would fail at the obsolete segments, of which only the first may
+  ///   be missing.
+  @discardableResult
+  mutating func forgetMissingFiles() -> Bool {
+    let files = files
+    func isGone(_ path: String, _ size: Int) -> Bool {
+      do { return try files.statusIfExists(of: path)?.size ?? -1 < size } catch { return false }
+    }
+    spares.removeAll { isGone($0.path, $0.size) }
+    if hasReserve, isGone(OnDiskFormat.reserveFile, options.reserveSize) { hasReserve = false }
+    var isBroken = false
+    for (index, file) in obsolete.enumerated() where isGone(file.path, file.size) {
+      obsolete[index].isRecyclable = false
+      if file.path.hasSuffix(".log"), index > 0 || !isGone(file.path, 0) { isBroken = true }
+    }
+    return isBroken
+  }
+
+  /// Deletes the spares and the reserve at once, to make room for the copy of a lost file.
+  mutating func releaseAllSpace() {
+    for spare in spares { try? files.removeIfExists(spare.path) }
+    spares = []
+    releaseReserve()
+  }
+
   /// The job that removes or recycles the next obsolete file. Nil if there is none or a job is
   /// already running.
   mutating func nextCleanupJob() -> SpareSegmentJob? {
@@ -90,6 +120,8 @@ struct SpareSegmentPool<Files: FileSystem> {
     switch job.action {
     case .create:
       if succeeded { spares.append(SpareSegment(number: job.number, size: job.size)) }
+    case .fillReserve:
+      if !succeeded, hasReserve { releaseReserve() }
     case .recycle:
       cleanupFinished(succeeded)
       if succeeded { spares.append(SpareSegment(number: job.number, size: job.size)) }
@@ -101,74 +133,70 @@ struct SpareSegmentPool<Files: FileSystem> {
 
   private mutating func cleanupFinished(_ succeeded: Bool) {
     isCleanupRunning = false
-    if succeeded { obsolete.removeFirst() }
+    guard succeeded else { return }
+    obsolete.removeFirst()
+    isReserveDeferred = false
   }
 
+  /// Creates a spare on the log's thread, and therefore without zeros and without a sync. The file
+  /// keeps a name that a start removes, until `SegmentHeader.install` has synced it.
   private mutating func createSpare(_ size: Int) throws(LogError) {
-    guard restoreReserve(leavingFree: size) else {
-      throw .diskFull(path: OnDiskFormat.reserveFile)
-    }
-    let job = SpareSegmentJob(action: .create, number: nextNumber, size: size)
-    nextNumber += 1
-    do {
-      try job.carryOut(on: files)
+    let spare = SpareSegment(number: nextNumber, size: size, isZeroed: false)
+    do throws(FileSystemError) {
+      try allocateReserve(leavingFree: size)
+      try allocate(spare.path, size)
     } catch {
-      guard case .noSpace(let path) = error else { throw .file(error) }
-      releaseReserve()
-      throw .diskFull(path: path)
+      guard let cause = error.shortage else { throw LogError(error) }
+      isReserveDeferred = cause != .bytes && cause != .unreservedBytes
+      if hasReserve { releaseReserve() }
+      throw LogError(error)
     }
-    jobFinished(job, succeeded: true)
+    isReserveDeferred = false
+    nextNumber += 1
+    spares.append(spare)
   }
 
   /// Recreates the reserve file if it is missing, provided that at least `size` bytes of disk space
   /// would remain free. Returns whether the reserve file now exists.
   @discardableResult
   mutating func restoreReserve(leavingFree size: Int = 0) -> Bool {
-    guard !hasReserve else { return true }
-    guard let free = try? files.freeSpace(), free >= options.reserveSize + size else {
-      return false
-    }
-    hasReserve = (try? Self.makeReserve(files, options)) != nil
+    if !isReserveDeferred { try? allocateReserve(leavingFree: size) }
     return hasReserve
+  }
+
+  /// The job that writes the data of a recreated reserve file, if that is due.
+  mutating func nextReserveJob() -> SpareSegmentJob? {
+    guard hasReserve, !isReserveFilled else { return nil }
+    isReserveFilled = true
+    return SpareSegmentJob(action: .fillReserve, number: 0, size: options.reserveSize)
+  }
+
+  private mutating func allocateReserve(leavingFree size: Int) throws(FileSystemError) {
+    guard !hasReserve else { return }
+    guard (try? files.freeSpace()) ?? 0 >= options.reserveSize + size else {
+      throw files.lackOfSpace(for: OnDiskFormat.reserveFile)
+    }
+    try allocate(OnDiskFormat.reserveFile, options.reserveSize)
+    (hasReserve, isReserveFilled) = (true, options.reserveSize == 0)
+  }
+
+  private func allocate(_ path: String, _ size: Int) throws(FileSystemError) {
+    try files.removeIfExists(path)
+    do {
+      try files.create(path).reserve(size)
+    } catch {
+      try? files.removeIfExists(path)
+      throw error
+    }
   }
 
   // Deletes the reserve file to free space on a full disk. Errors are ignored, because there is no
   // other way to free space.
   private mutating func releaseReserve() {
     try? files.removeIfExists(OnDiskFormat.reserveFile)
-    try? files.syncDirectory("")
+    // The blocks are free only once the removal is durable. A retry has written none.
+    if isReserveFilled { try? files.syncDirectory("") }
     hasReserve = false
-  }
-
-  static func makeReserve(_ files: Files, _ options: LogOptions) throws(FileSystemError) {
-    try files.removeIfExists(OnDiskFormat.reserveFile)
-    let file = try files.create(OnDiskFormat.reserveFile)
-    do {
-      // Use random data: zeros would reserve no space on compressing file systems such as ZFS and
-      // btrfs.
-      var random = SeededRandom(seed: UInt64(options.reserveSize))
-      for start in stride(from: 0, to: options.reserveSize, by: Limits.reserveWriteSize) {
-        let count = min(Limits.reserveWriteSize, options.reserveSize - start)
-        try file.writeThrough(randomBytes(count, &random)[...], at: start)
-      }
-      try file.sync()
-      try files.syncDirectory("")
-    } catch {
-      try files.removeIfExists(OnDiskFormat.reserveFile)
-      throw error
-    }
-  }
-}
-
-extension SpareSegmentPool {
-  private static func randomBytes(_ count: Int, _ random: inout SeededRandom) -> [UInt8] {
-    var bytes = [UInt8](repeating: 0, count: count)
-    bytes.withUnsafeMutableBytes { buffer in
-      for offset in stride(from: 0, to: count - 7, by: 8) {
-        buffer.storeBytes(of: random.next(), toByteOffset: offset, as: UInt64.self)
-      }
-    }
-    return bytes
   }
 }
 
@@ -176,7 +204,9 @@ extension SpareSegmentPool {
 struct SpareSegment {
   let number: UInt64
   let size: Int
-  var path: String { OnDiskFormat.sparePath(number) }
+  /// False if the blocks are only reserved, which makes the segment's syncs slower.
+  var isZeroed = true
+  var path: String { OnDiskFormat.sparePath(number) + (isZeroed ? "" : ".partial") }
 }
 
 /// A file queued for removal or recycling.

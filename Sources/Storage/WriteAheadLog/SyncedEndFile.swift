@@ -1,26 +1,54 @@
 internal import BinaryCodec
-internal import RaftTypes
+package import RaftTypes
 
-/// Records where the synced log ended at the last clean stop. The log itself cannot show that its
-/// last batch was synced, or that there was one.
+/// Records where the synced log ended when it was last idle, or at a clean stop. The log itself
+/// cannot show that its last batch was synced, or that there was one.
 ///
 /// Unlike `CleanShutdownRecord`, this stays true whatever happens to later processes, until the log
 /// is overwritten at or before that position.
-enum SyncedEndFile {
+///
+/// The file is overwritten in place, which needs no space, no inode and only one sync. A crash can
+/// leave it unreadable. That is safe: the batch that prompted the write vouches for those before.
+package struct SyncedEndFile: Sendable {
   private static let file = ChecksummedFile(
     name: OnDiskFormat.syncedEndFile, maxFileSize: OnDiskFormat.sectorSize)
 
+  /// Whether the write created the file, so that its name needs a sync too.
+  private let isNew: Bool
+
   /// Returns nil if the file is missing or unreadable. The log is then read as after a crash.
-  static func read(_ files: some FileSystem) -> LogPosition? {
+  package static func read(_ files: some FileSystem) -> LogPosition? {
     guard let bytes = try? file.read(files, syncing: false) else { return nil }
     var reader = ByteReader(bytes)
     return try? LogPosition(term: Term(reader.readUInt64()), index: LogIndex(reader.readUInt64()))
   }
 
-  static func write(_ end: LogPosition, to files: some FileSystem) throws(LogError) {
+  /// Writes the file without waiting for the disk. It is durable after `sync`.
+  static func write(_ end: LogPosition, to files: some FileSystem) throws(LogError) -> Self {
     var writer = ByteWriter()
     writer.write(end.term.number)
     writer.write(end.index.number)
-    try file.write(writer.bytes[...], to: files)
+    let bytes = file.framed(writer.bytes[...])
+    do throws(FileSystemError) {
+      let stored = try files.exists(file.name) ? files.open(file.name) : files.create(file.name)
+      // An empty file may be left by a failed write, whose name was never synced.
+      let isNew = try stored.size() == 0
+      try stored.write(bytes[...], at: 0)
+      if try stored.size() > bytes.count { try stored.truncate(to: bytes.count) }
+      return Self(isNew: isNew)
+    } catch {
+      throw LogError(error)
+    }
+  }
+
+  /// May run on any thread. It changes nothing, so it cannot undo a removal by the log's thread.
+  /// - Parameter withName: true to sync the directory even if the file existed.
+  package func sync(on files: some FileSystem, withName: Bool = false) throws(LogError) {
+    do throws(FileSystemError) {
+      try files.open(Self.file.name).sync()
+      if isNew || withName { try files.syncDirectory(OnDiskFormat.logDirectory) }
+    } catch {
+      throw LogError(error)
+    }
   }
 }

@@ -3,15 +3,35 @@ internal import RaftTypes
 
 extension WriteAheadLog {
   /// Records that the whole log is synced, so that no later start takes damage to its end for a
-  /// torn write. Call this after the last `sync`. Does nothing if the log is not whole.
-  package func recordSyncedEnd() throws(LogError) {
-    let isTorn = faulty.keys.last.map { $0 >= possiblyTornFrom } ?? false
-    guard poison == nil, durable == last, durable > syncedEnd, !isTorn else { return }
-    try SyncedEndFile.write(durable, to: files)
+  /// torn write. Does nothing if the log is not whole, or its end is recorded already.
+  /// - Returns: the written file. Sync it on another thread, so that no append waits for that.
+  package func writeSyncedEnd() throws(LogError) -> SyncedEndFile? {
+    guard isWhole, durable > syncedEnd else { return nil }
+    // Even a failed write may reach the disk, and must then be removed before an overwrite.
     syncedEnd = durable
+    return try SyncedEndFile.write(durable, to: files)
   }
 
-  /// Reads what the last clean stop recorded, and narrows `possiblyTornFrom` accordingly.
+  /// Writes the record again if something has deleted it, or it could not be created.
+  package func restoreSyncedEnd() throws(LogError) -> SyncedEndFile? {
+    guard syncedEnd > .origin, (try? files.exists(OnDiskFormat.syncedEndFile)) == false else {
+      return nil
+    }
+    return try SyncedEndFile.write(syncedEnd, to: files)
+  }
+
+  /// Durably records the end at a clean stop, even if an earlier write or sync of it has failed.
+  package func recordSyncedEnd() throws(LogError) {
+    guard isWhole, durable >= syncedEnd, durable != .origin else { return }
+    syncedEnd = durable
+    try SyncedEndFile.write(durable, to: files).sync(on: files, withName: true)
+  }
+
+  private var isWhole: Bool {
+    poison == nil && durable == last && faulty.keys.last.map { $0 < possiblyTornFrom } ?? true
+  }
+
+  /// Reads what an earlier process recorded, and narrows `possiblyTornFrom` accordingly.
   func recoverSyncedEnd(_ replay: LogReplay) {
     syncedEnd = SyncedEndFile.read(files) ?? .origin
     // Release 0.3.0 leaves only the shutdown record, whose log end may have been unsynced. It
@@ -23,7 +43,7 @@ extension WriteAheadLog {
     {
       syncedEnd = stop.logEnd
       // A full disk must not prevent the start. The position then holds for this process only.
-      try? SyncedEndFile.write(syncedEnd, to: files)
+      try? SyncedEndFile.write(syncedEnd, to: files).sync(on: files)
     }
     // An earlier release may have overwritten the entry without removing the file.
     if last < syncedEnd || replay.slot(at: syncedEnd.index)?.position == syncedEnd {

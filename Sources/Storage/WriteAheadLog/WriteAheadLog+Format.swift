@@ -22,7 +22,7 @@ extension WriteAheadLog {
       else { preconditionFailure("format with \(genesis.position) of another cluster") }
     }
     try checkUnformatted(files, requireEmpty: genesis != nil)
-    try beginFormat(files, identity)
+    try beginFormat(files, identity, .zero)
     var entries = genesis.map { founding($0, level) } ?? []
     if let command, let last = entries.last {
       let next = LogPosition(term: last.term, index: last.index.next)
@@ -55,12 +55,21 @@ extension WriteAheadLog {
     _ options: LogOptions = LogOptions(),
     state: (inout SnapshotWriter<Files>) throws(LogError) -> Void
   ) throws(LogError) -> SnapshotFile {
+    try format(files, identity, from: snapshot, in: .zero, options, state: state)
+  }
+
+  /// - Parameter term: The term of the first hard state, which has no vote.
+  @discardableResult
+  package static func format(
+    _ files: Files, _ identity: DiskIdentity, from snapshot: SnapshotDescriptor, in term: Term,
+    _ options: LogOptions, state: (inout SnapshotWriter<Files>) throws(LogError) -> Void
+  ) throws(LogError) -> SnapshotFile {
     precondition(
       snapshot.cluster == identity.cluster
         && snapshot.membership.members[identity.node]?.incarnation == identity.incarnation,
       "format of \(identity) from a snapshot of cluster \(snapshot.cluster)")
     try checkUnformatted(files, requireEmpty: true)
-    try beginFormat(files, identity)
+    try beginFormat(files, identity, term)
     var writer = try SnapshotWriter(files, snapshot)
     try state(&writer)
     let file = try writer.finish()
@@ -70,7 +79,9 @@ extension WriteAheadLog {
 
   /// Creates everything except the log. The directory counts as unformatted until the partial
   /// identity file is renamed.
-  private static func beginFormat(_ files: Files, _ identity: DiskIdentity) throws(LogError) {
+  private static func beginFormat(_ files: Files, _ identity: DiskIdentity, _ term: Term)
+    throws(LogError)
+  {
     do {
       try clear(files)
       try IdentityFile.writePartial(files, identity)
@@ -78,7 +89,7 @@ extension WriteAheadLog {
         try files.createDirectory(directory)
       }
       try files.syncDirectory("")
-      try HardStateFile.create(files, identity)
+      try HardStateFile.create(files, identity, term)
       try files.syncDirectory("")
     } catch {
       throw LogError(error)

@@ -219,7 +219,8 @@ extension WriteAheadLog {
       let partials = names.filter { $0.hasSuffix(".partial") }.map { "wal/" + $0 }
       for path in partials + snapshotDirectory.unfinished {
         try files.removeIfExists(path)
-        notes.append(.unfinishedRemoved(path: path))
+        // An unused spare without zeros has such a name even after a clean stop.
+        if !path.hasPrefix("wal/spare-") { notes.append(.unfinishedRemoved(path: path)) }
       }
       for path in snapshotDirectory.obsolete { try files.removeIfExists(path) }
       var spares: [SpareSegment] = []
@@ -230,7 +231,10 @@ extension WriteAheadLog {
       let hasReserve = try isReserveValid(files, options)
       var pool = SpareSegmentPool(
         files: files, options: options, spares: spares, hasReserve: hasReserve)
-      if !pool.restoreReserve() { notes.append(.reserveMissing) }
+      if pool.restoreReserve(), let job = pool.nextReserveJob() {
+        pool.jobFinished(job, succeeded: (try? job.carryOut(on: files)) != nil)
+      }
+      if !pool.hasReserve { notes.append(.reserveMissing) }
       return pool
     } catch {
       throw LogError(error)

@@ -6,16 +6,15 @@ extension WriteAheadLog {
   /// another thread, then call `ended` before requesting the next job.
   ///
   /// Obsolete files are cleaned up first, then a spare segment is created if there is none. If no
-  /// jobs are run, obsolete files remain and `append` creates segments synchronously.
+  /// jobs are run, obsolete files remain and `append` creates segments without zeros.
   public func orderSpare() -> SpareSegmentJob? { nextCleanupJob() ?? nextPreallocationJob() }
 
   func nextCleanupJob() -> SpareSegmentJob? { spares.nextCleanupJob() }
 
   private func nextPreallocationJob() -> SpareSegmentJob? {
-    guard spares.spares.isEmpty, spares.restoreReserve(leavingFree: options.segmentSize) else {
-      return nil
-    }
-    return spares.makeJob()
+    let needsSpare =
+      spares.spares.isEmpty && spares.restoreReserve(leavingFree: options.segmentSize)
+    return spares.nextReserveJob() ?? (needsSpare ? spares.makeJob() : nil)
   }
 
   /// Reports the result of a job. A failed job is issued again if it is still needed.
@@ -44,6 +43,7 @@ extension WriteAheadLog {
       try file.sync()
     }
     batch.finish()
+    segments[segments.count - 1].noteSynced(batch.lastRecord)
     durable = last
   }
 
@@ -113,7 +113,7 @@ extension WriteAheadLog {
     do throws(LogError) {
       return try restart(after: position)
     } catch {
-      guard case .diskFull = error else { throw error }
+      guard error.shortage != nil else { throw error }
     }
     if segments.count > 1, segments[0].highestIndex <= position.index { dropOldest() }
     do {

@@ -125,11 +125,12 @@ public final class WriteAheadLog<Files: FileSystem> {
       do {
         try batch.write(to: file)
       } catch {
-        if case .noSpace(let path) = error { throw .diskFull(path: path) }
+        if error.shortage != nil { throw LogError(error) }
         throw poisoned(error)
       }
       try poisonOnFailure { () throws(FileSystemError) in try file.sync() }
       batch.finish()
+      segments[segments.count - 1].noteSynced(batch.lastRecord)
     }
     durable = last
     return durable

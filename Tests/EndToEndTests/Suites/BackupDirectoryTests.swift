@@ -118,6 +118,62 @@ extension EndToEnd {
       }
     }
 
+    @Test("a rollback is reported until the revision is raised, and both histories restore")
+    func rollback() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        let backups = try await start(cluster)
+        func restart(_ script: String) async throws {
+          #expect(try await cluster.stop(1) == .exit(0))
+          try await cluster.expectScript(script)
+          try cluster.start(1, ["--backup-to", backups])
+          try await cluster.waitUntilServing()
+        }
+        let kvctl = "k() { kvctl \"$@\" \(cluster.clientFlags.joined(separator: " ")); }\n"
+        let reported = kvctl + "reported() { k status -o json | grep rolled_back; }\n"
+        try await restart("cp -a \(cluster.data) image")
+        for number in 1...20 { try await cluster.client.put("lost/\(number)", "") }
+        try await restart("rm -r \(cluster.data); mv image \(cluster.data)")
+        try await cluster.expectScript(reported + "k put new 1; within reported")
+        try await restart(
+          """
+          kvctl restore backups 2>said | grep '^1 key at'
+          kvctl restore backups --at "$(cut -d\\' -f2 said)" | grep '^20 keys at'
+          """)
+        try await cluster.expectScript(
+          reported + """
+            within reported
+            k cluster raise-revision | grep -E 'raised the revision from 2 to [0-9]{16}'
+            k status -o json >status; test -z "$(grep rolled_back status)"
+            for _ in 1 2 3; do k cluster raise-revision -o json >raised; done
+            test $(($(grep -oE '[0-9]+}' raised | tr -d }) / 1000000 - $(date +%s))) -lt 10
+            """)
+      }
+    }
+
+    @Test(
+      "backups stop before the data's disk is low, through a bind mount too",
+      .enabled(if: NetworkHost.isSupported, NetworkHost.skipReason))
+    func sharedDisk() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        try await cluster.expectScript(
+          """
+          cat >inside <<'END'
+          mkdir disk backups; mount -t tmpfs -o size=700m test disk
+          mkdir disk/backups; mount --bind disk/backups backups
+          kvctl cluster init --data disk/c --nodes 1 --host $host --vip none
+          kvnode --config disk/c/n1/node.yaml --backup-to $PWD/backups & trap 'kill $!; wait' EXIT
+          k() { kvctl "$@" --endpoints $host:7381; }
+          stopped() { k status | grep 'leave room for the data'; }
+          within k put a 1; within kvctl restore backups
+          fallocate -l $(($(df --output=avail -k disk | tail -1) - 200000))K disk/filler
+          within stopped; k put b 2; rm disk/filler
+          restores() { kvctl restore backups | grep '^2 keys'; }; within restores
+          END
+          export host; export -f within; unshare --mount bash -ex inside
+          """)
+      }
+    }
+
     @Test("a restore waits for a node's first heartbeat, and fails if the last files are lost")
     func lostTail() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in

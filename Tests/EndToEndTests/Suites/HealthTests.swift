@@ -96,7 +96,8 @@ extension EndToEnd {
     func healthy() async throws {
       try await SecureSite.use { site in
         try await site.bringUp()
-        let listing = "ls -R c/*/ | grep -v 'wal\\|segment\\|spare'; nft list ruleset"
+        // An idle node still creates spare segments, and records its synced end.
+        let listing = "ls -R --ignore=wal c/*/; nft list ruleset"
         let before = try await site.require(listing)
         let logs = site.cluster.ids.map { site.cluster.log(of: $0).utf8.count }
         try await site.require("kvctl doctor --data c")
@@ -111,6 +112,26 @@ extension EndToEnd {
           let output = try await site.require("kvctl doctor --verbose " + flags)
           #expect(output.contains("no problems found") && output.contains("n3 reaches n2"))
         }
+      }
+    }
+
+    @Test("doctor checks a node that is slow to verify its password")
+    func slowPassword() async throws {
+      try await SecureSite.use { site in
+        try await site.bringUp()
+        let flags = "\(site.user) --endpoints https://\(site.cluster.endpoint(2))"
+        // The wrong passwords keep node 1 busy until their requests are canceled.
+        let output = try await site.require(
+          """
+          kvctl status \(flags)
+          for n in $(seq 30); do
+            curl -s -m 4 --cacert \(site.ca) -u ann:wrong$n \\
+              https://\(site.cluster.endpoint(1))/v1/status >/dev/null &
+          done
+          sleep 1
+          kvctl doctor --verbose \(flags)
+          """)
+        #expect(output.contains("n1 reaches n2"))
       }
     }
 

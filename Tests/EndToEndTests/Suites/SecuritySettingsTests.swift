@@ -77,7 +77,11 @@ extension EndToEnd {
         try cluster.start(1)
         let client = try cluster.encryptedClient()
         _ = try? await client.status()
+        let modes = cluster.directory(1) + "/tls/wanted"
         Directory.remove(cluster.directory(1) + "/tls")
+        try await wait(for: "clients on", in: modes)
+        // A file that is emptied in place does not return.
+        try "".write(toFile: modes, atomically: false, encoding: .utf8)
         try await wait(for: "cannot change the TLS mode", in: cluster.scratch.path + "/node1.log")
         let plain = cluster.client(at: cluster.endpoint(1))
         let error = await #expect(throws: ClientError.self) { try await plain.get("k") }

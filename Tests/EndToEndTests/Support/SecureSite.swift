@@ -59,8 +59,8 @@ final class SecureSite: Sendable {
     try await require(
       """
       kvctl role add app && kvctl role permit app readwrite app/ --prefix
-      kvctl user add ann --role app --password-file password
-      kvctl auth enable --password-file password && kvctl logout
+      kvctl user add ann --role app --password-file password --timeout 60s
+      kvctl auth enable --password-file password --timeout 60s && kvctl logout
       """)
     try await retry("kvctl leader move 1 && kvctl status | grep 'can lose 1'")
   }

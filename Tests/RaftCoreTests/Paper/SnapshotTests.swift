@@ -105,6 +105,28 @@ struct SnapshotTests {
     #expect(harness.effects.snapshotSends.isEmpty)
   }
 
+  @Test("a follower whose disk returns gets the dropped first chunk again at once")
+  func hungReceiver() throws {
+    var limits = Limits()
+    limits.tailBytes = 0
+    var harness = SingleNodeHarness(settings: .lan.with(limits))
+    try harness.becomeLeaderAndCommit()
+    _ = try Self.compacted(&harness)
+    try harness.receive(
+      .appendReply(.rejected(previous: at(0, 1), hint: .origin)), from: n3, term: 1)
+    let late = SnapshotReply(position: at(0, 1), received: 10)
+    try harness.receive(.snapshotReply(late), from: n3, term: 1)
+    #expect(harness.effects.snapshotSends.isEmpty)
+    for _ in 0..<60 {
+      try harness.wait(.milliseconds(50))
+      let round = harness.effects.heartbeats.first?.round ?? 0
+      let reply = HeartbeatReply(round: round, mark: nil, applied: .zero)
+      for peer in [n2, n3] { try harness.receive(.heartbeatReply(reply), from: peer, term: 1) }
+    }
+    try harness.receive(.snapshotReply(late), from: n3, term: 1)
+    #expect(harness.effects.snapshotSends.map(\.offset) == [0])
+  }
+
   @Test("after a timeout, a transfer resumes from the receiver's offset")
   func startsOver() throws {
     var limits = Limits()

@@ -142,6 +142,34 @@ struct AddressPinTests {
     #expect(line?.pin == nil && holders.count == 1 && cluster.conflicts.isEmpty)
   }
 
+  @Test("a forced pin's token exceeds that of an assignment that its node has missed")
+  mutating func forcedToken() throws {
+    cluster.powerOff(others[0])
+    cluster.advance(.seconds(2))
+    cluster.change(.move(address, to: NodeID(UInt64(others[1]))))
+    cluster.advance(.seconds(2))
+    let before = try #require(line?.entry.hold?.token)
+    try #require(holders == [others[1]])
+    let survivor = restartAlone()
+    // Only this host's clock is ahead, so the next token must follow from the pin's.
+    cluster.replicas.wallClockOffset += 50_000
+    #expect(force(on: survivor) == "done")
+    cluster.replicas.wallClockOffset -= 50_000
+    let forced = try #require(cluster.forcedToken(survivor, address))
+    for node in 1...3 where node != survivor { cluster.start(node) }
+    cluster.advance(.seconds(6))
+    #expect(before < forced && forced < line?.entry.hold?.token ?? 0 && holders == [survivor])
+  }
+
+  @Test("below level 7, a forced pin's token is its log index")
+  mutating func forcedTokenAtLevelSix() {
+    cluster = ServiceAddressTestCluster(
+      seed: 1, [ServiceAddressTestCluster.service(101)], level: FeatureLevel(6))
+    cluster.advance(.seconds(1))
+    let survivor = restartAlone()
+    #expect(force(on: survivor) == "done" && cluster.forcedToken(survivor, address) == nil)
+  }
+
   @Test("a forced pin yields to a live holder, and warns")
   mutating func rejection() {
     cluster.replicas.isolate(others[0])

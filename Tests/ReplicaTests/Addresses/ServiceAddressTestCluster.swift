@@ -15,6 +15,7 @@ struct ServiceAddressTestCluster {
     let number: UInt64
     var until: Instant
     var isForced = false
+    var token: UInt64?
 
     var isPinned: Bool { until == .distantFuture }
   }
@@ -71,6 +72,9 @@ struct ServiceAddressTestCluster {
   func holders(_ address: IPAddress) -> [Int] {
     (1...3).filter { (leases[$0]?[address]?.until ?? replicas.now) > replicas.now }
   }
+
+  /// The fencing token of the node's forced pin.
+  func forcedToken(_ node: Int, _ address: IPAddress) -> UInt64? { leases[node]?[address]?.token }
 
   mutating func advance(_ span: TimeSpan) {
     let end = replicas.now + span
@@ -135,19 +139,21 @@ struct ServiceAddressTestCluster {
   private mutating func reportPin(_ node: Int, _ address: IPAddress) {
     var pin = HostPin.absent
     if let lease = leases[node]?[address], lease.isPinned {
-      pin = .present(.init(number: lease.number, isForced: lease.isForced))
+      pin = .present(.init(number: lease.number, isForced: lease.isForced, token: lease.token))
     }
     replicas.step(node, .service(address, .hostPin(pin)))
   }
 
-  private mutating func pin(_ node: Int, _ address: IPAddress, _ number: UInt64, isForced: Bool) {
+  private mutating func pin(
+    _ node: Int, _ address: IPAddress, _ number: UInt64, isForced: Bool, token: UInt64? = nil
+  ) {
     let isHeard = holders(address).contains {
       !replicas.cutLinks.contains([UInt64($0), UInt64(node)])
     }
     let isAllowed = isForced ? !isHeard : holders(address).contains(node)
     if isAllowed {
       leases[node]?[address] = KernelLease(
-        number: number, until: .distantFuture, isForced: isForced)
+        number: number, until: .distantFuture, isForced: isForced, token: token)
     }
     reportPin(node, address)
     replicas.step(node, .service(address, .pinFinished(failure: isAllowed ? nil : "in use")))
@@ -166,7 +172,7 @@ struct ServiceAddressTestCluster {
       recordConflicts()
       replicas.step(node, .service(address, .claimed(number)))
     case .pin(let number): pin(node, address, number, isForced: false)
-    case .forcePin(let number): pin(node, address, number, isForced: true)
+    case .forcePin(let number, let token): pin(node, address, number, isForced: true, token: token)
     case .probe: break
     case .unpin(_, let until):
       leases[node]?[address]?.until = until

@@ -42,7 +42,7 @@ struct FakeStorage {
       case .log(let write):
         perform(write.change)
         return .logSynced(LogWriteCompletion(sequence: write.sequence, position: last))
-      case .compact, .restore: return nil
+      case .compact, .restore, .rewrite: return nil
       }
     }
   }

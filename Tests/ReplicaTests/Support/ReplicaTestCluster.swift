@@ -42,6 +42,7 @@ struct ReplicaTestCluster {
     var events: [ReplicaEvent] = []
     /// When the pending probe of the disk began.
     var probeStart: Instant?
+    var syncedEndRecords = 0
     var drainsClients = false
     var hasStopped = false
     var shutdown: CleanShutdownRecord?
@@ -143,6 +144,7 @@ struct ReplicaTestCluster {
     self[number].snapshotJobs += effects.snapshots
     self[number].scans += effects.scans
     if effects.probesDisk { self[number].probeStart = now }
+    if effects.recordsSyncedEnd { self[number].syncedEndRecords += 1 }
     for response in effects.responses { self[number].responses[response.tag] = response.reply }
     for update in effects.notifications {
       self[number].watchUpdates[update.tag, default: []].append(update.body)

@@ -28,6 +28,7 @@ final class InMemoryStorage {
         responses.append(.hardStateSaved(hardState))
       case .compact(let index): try log.compact(through: index)
       case .restore(let entries): try log.restore(entries)
+      case .rewrite: break
       case .log(let write):
         switch write.change {
         case .append(let entries): try log.append(entries)

@@ -25,6 +25,8 @@ package final class OperatorPrograms {
   private let unitCheck: HealthCheck.Probe?
   private var passedLast: [HostTask] = []
   private var acquired = SortedMap<String, [UInt64]>()
+  /// The fencing tokens by assignment number. A forced pin can share its number with a log index.
+  private var tokens = SortedMap<UInt64, [UInt64]>()
 
   init(
     _ kernel: SimulatedKernel, on segment: SimulatedSegment, systemd: SimulatedSystemd?,
@@ -75,6 +77,16 @@ package final class OperatorPrograms {
     acquired["\(address)"] = (acquired["\(address)"] ?? []) + [assignment]
   }
 
+  func noteToken(_ token: UInt64?, of assignment: UInt64) {
+    let (known, token) = (tokens[assignment] ?? [], token ?? assignment)
+    if !known.contains(token) { tokens[assignment] = known + [token] }
+  }
+
+  /// The confirmed claim whose token the hook has been given.
+  private func assignment(of hook: AssignmentHook) -> UInt64? {
+    acquired[hook.address]?.last { (tokens[$0] ?? [$0]).contains(hook.fencingToken) }
+  }
+
   private func passes(_ check: HostTask, isUp: Bool) -> Bool {
     guard flaps else { return isUp }
     let passes = !passedLast.contains(check)
@@ -86,7 +98,7 @@ package final class OperatorPrograms {
   private func begin(_ action: AddressHookScheduler.Action, _ hook: AssignmentHook) {
     var open = unreleased.first { $0.address == hook.address }
     open?.hasSucceeded = nil
-    let isAcquired = acquired[hook.address]?.contains(hook.fencingToken) == true
+    let isAcquired = assignment(of: hook) != nil
     guard isAcquired, open == hook || open == nil && action == .claim else {
       return context.reportViolation(
         "hook out of turn: \(context.name) runs \(action) for \(hook.address)")
@@ -102,7 +114,7 @@ package final class OperatorPrograms {
       failedHooks += 1
       return "failed"
     } else {
-      hookedAssignment = hook.fencingToken
+      hookedAssignment = assignment(of: hook)
       if action == .claim { record(hook, hasSucceeded: true) }
     }
     return nil

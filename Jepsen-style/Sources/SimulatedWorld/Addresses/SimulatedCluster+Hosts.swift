@@ -23,7 +23,7 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
         for: serviceAddresses, on: segment,
         HostContext("\(node.id)", clock: node.clock, scheduler: self, random: random.split()))
       (node.host, host.delegate, host.stallsClaims) = (host, self, parameters.faultEvery != nil)
-      if node.nodeIndex < parameters.nodes, random.chance(1, in: 3) {
+      if era.number == 1, node.nodeIndex < parameters.nodes, random.chance(1, in: 3) {
         host.startUnitBeforeTakeover()
       }
     }

@@ -37,6 +37,10 @@ extension SimulatedCluster {
         exempt(.pinnedHostDeclaredOff)
         crash(node(hold.node), .power)
         change(.pin(address, .hostIsOff(hold.node)))
+      } else if pin.isRestored {
+        // The disaster switched that host off. A node with its ID cannot speak for it.
+        exempt(.pinnedHostDeclaredOff)
+        change(.pin(address, .hostIsOff(hold.node)))
       } else if !pin.isEnding {
         change(.pin(address, .unpin))
       }

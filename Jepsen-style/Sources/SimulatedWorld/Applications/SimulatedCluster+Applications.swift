@@ -260,10 +260,12 @@ extension SimulatedCluster {
       for change in changes {
         if change.leader != leader(change.revision.number) { fail("an observer reports \(change)") }
         if let previous,
-          let missed = (previous.revision.number..<change.revision.number).first(where: {
-            !oracle.responseChecker.store.events(of: $0, for: WatchQuery(range: range)).isEmpty
-              && leader($0) != previous.leader
-          })
+          let missed = oracle.responseChecker.store.firstChange(
+            in: previous.revision.number..<change.revision.number,
+            where: {
+              !oracle.responseChecker.store.events(of: $0, for: WatchQuery(range: range)).isEmpty
+                && leader($0) != previous.leader
+            })
         {
           if maySkip {
             exempt(.observerSkipsAfterOutage)

@@ -65,6 +65,18 @@ struct ReferenceStore {
 
   mutating func raise(to level: FeatureLevel) { self.level = max(level, self.level) }
 
+  /// Skips to a later revision. All earlier ones count as compacted.
+  mutating func raise(to wanted: UInt64) {
+    if wanted > revision { (revision, compacted) = (wanted, wanted) }
+  }
+
+  /// The first revision in `range` that has changed a key and satisfies `predicate`. The range may
+  /// span a raise, and so be too long to visit.
+  func firstChange(in range: Range<UInt64>, where predicate: (UInt64) -> Bool) -> UInt64? {
+    guard range.count > changes.count else { return range.first(where: predicate) }
+    return changes.keys.filter(range.contains).sorted().first(where: predicate)
+  }
+
   /// Advances the store's clock to the timestamp of a log entry. Called for every entry.
   mutating func advance(to logTime: LogTime) { time = max(time, logTime.milliseconds) }
 
@@ -116,7 +128,9 @@ struct ReferenceStore {
       return result(
         .deleted(count: UInt64(removed.count), previous: delete.wantsPrevious ? removed : []))
     case .transaction(let transaction): return execute(transaction, next)
-    case .raiseRevision: preconditionFailure("no simulated client asks that")
+    case .raiseRevision(let wanted):
+      raise(to: wanted.number)
+      return result(.compacted)
     case .compact(let wanted):
       guard wanted.number <= revision else {
         return rejected(.futureRevision(current: Revision(revision)))

@@ -13,6 +13,8 @@ struct ResponseChecker {
   private var permissions = [AuthReferenceModel()]
   /// The results of each encoded command, one for each time it was committed.
   private var responses: [Bytes: [CommandResult]] = [:]
+  /// The same by idempotency key, which a full leader repeats without an entry.
+  private var keyedResponses: [IdempotencyKey: [CommandResult]] = [:]
 
   /// Applies the next committed entry. Entries must arrive in order from index 1.
   mutating func apply(_ entry: Entry, at now: Instant = Instant(nanoseconds: 0)) {
@@ -24,10 +26,17 @@ struct ResponseChecker {
         let result = store.apply(command, at: entry.index)
         let signed = command.forwardedID.take() == nil ? bytes : command.encoded()[...]
         responses[signed, default: []].append(result)
+        if let key = command.key { keyedResponses[key, default: []].append(result) }
       }
     }
     revisions.append((store.revision, max(store.compacted, 1)))
     permissions.append(store.permissions)
+  }
+
+  /// Continues from `revision` without an entry, as a new recovery epoch does.
+  mutating func resume(at revision: UInt64) {
+    store.raise(to: revision)
+    revisions[revisions.count - 1] = (store.revision, store.compacted)
   }
 
   /// Returns the leases that have expired since the previous call.
@@ -41,13 +50,19 @@ struct ResponseChecker {
     _ command: Bytes, by caller: Caller? = nil, _ result: CommandResult, _ stamp: ReplyHeader
   ) throws(SimulationViolation) {
     let command = caller.map { Command.signed(command, by: $0) } ?? command
-    guard let expected = responses[command] else {
+    let key = (try? Command(decoding: command))?.key
+    guard let expected = key.flatMap({ keyedResponses[$0] }) ?? responses[command] else {
       throw SimulationViolation(
         "answers: \(stamp.node) tells of a command that no chosen entry holds")
     }
     guard expected.contains(result) else {
       throw SimulationViolation("answers: \(stamp.node) says \(result), right is \(expected)")
     }
+  }
+
+  /// All keys as they were after the entry at `index`.
+  func allKeys(at index: LogIndex) -> RangeResult {
+    store.read(RangeQuery(range: .all), newest: Revision(revisions[Int(index.number)].newest))
   }
 
   /// Whether authentication has been enabled.

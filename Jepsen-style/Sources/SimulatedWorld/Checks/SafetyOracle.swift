@@ -36,6 +36,8 @@ struct SafetyOracle {
   /// Terms whose election was started by a leadership transfer.
   private var transfers: Set<Term> = []
 
+  private var epochStarts: [(index: LogIndex, membership: Membership, revision: UInt64)] = []
+
   var lastCommitted: LogIndex { LogIndex(UInt64(committedPositions.count)) }
 
   /// The committed configurations and their log indexes.
@@ -58,6 +60,12 @@ struct SafetyOracle {
     guard position.index > .zero else { return true }
     let offset = Int(position.index.number) - 1
     return committedPositions.indices.contains(offset) && committedPositions[offset] == position
+  }
+
+  func committedEntry(at index: LogIndex) -> Entry? {
+    let offset = Int(index.number)
+    return offset < slots.count
+      ? slots[offset].first { isCommitted($0.entry.position) }?.entry : nil
   }
 
   /// Encodes the unique number of a client's write as an 8-byte little-endian value.
@@ -187,6 +195,52 @@ struct SafetyOracle {
       throw SimulationViolation(
         "\(node) has another state at \(index) than others: nothing may depend on the node")
     }
+  }
+
+  /// The state hash after a committed entry, if a node has reported it.
+  func stateHash(at position: LogPosition) -> UInt64? {
+    let offset = Int(position.index.number)
+    return isCommitted(position) && offset < hashes.count ? hashes[offset] : nil
+  }
+
+  // MARK: Recovery epochs
+
+  /// The highest index that any log has held.
+  var lastWritten: LogIndex { LogIndex(UInt64(max(slots.count, 1) - 1)) }
+
+  /// An oracle for which exactly the log that ends at `last` is committed. A recovery may keep
+  /// entries that this oracle never saw committed.
+  func replayed(through last: LogPosition, at now: Instant) throws(SimulationViolation)
+    -> SafetyOracle
+  {
+    var entries: [Entry] = []
+    var position = last
+    while position.index > .zero {
+      let known = position.index <= lastWritten ? slots[Int(position.index.number)] : []
+      guard let slot = known.first(where: { $0.entry.term == position.term }) else {
+        throw SimulationViolation("epochs: \(position) is restored and was never written")
+      }
+      entries.append(slot.entry)
+      position = slot.previous
+    }
+    var oracle = SafetyOracle()
+    oracle.now = now
+    try oracle.recordEntries(entries.reversed(), after: .origin, in: NodeID(1))
+    for entry in entries.reversed() {
+      try oracle.recordCommit(entry.position, by: NodeID(1), in: entry.term)
+      for start in epochStarts where start.index == entry.index {
+        oracle.beginEpoch(start.membership, revision: start.revision)
+      }
+    }
+    _ = oracle.responseChecker.takeExpired()
+    return oracle
+  }
+
+  /// Starts a recovery epoch after the last committed entry.
+  mutating func beginEpoch(_ membership: Membership, revision: UInt64) {
+    epochStarts.append((lastCommitted, membership, revision))
+    configurations.append((lastCommitted, membership))
+    responseChecker.resume(at: revision)
   }
 
   // MARK: Leaders

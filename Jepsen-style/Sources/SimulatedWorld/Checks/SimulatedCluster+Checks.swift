@@ -28,6 +28,7 @@ extension SimulatedCluster {
     if view.isLeader, !old.isLeader || view.term != old.term {
       try oracle.recordLeader(replica.state.core)
     }
+    try checkIssuedNumbers(&replica, old, view)
     if view.isLeader, !old.isLeader, isWitness(node(id)) { reach(.witnessElected) }
     if view.holdsAddress, !old.holdsAddress { try checkHolder(&replica) }
     transcript.mix(view.term.number << 32 ^ view.commit.number << 8 ^ id.number)

@@ -66,6 +66,12 @@ struct WriteOutcomeChecker {
       if error.outcome == .notApplied { try ledger.recordRejection(write.command) }
       guard error.outcome == .unknown, write.mustBeKnown, now < write.deadline, !effects.stopped
       else { continue }
+      if [.diskFull, .memoryFull].contains(error.code),
+        write.command.key != nil || write.command.stamp != nil
+      {
+        statistics.exemptions.add(.retryAtFullLeader)
+        continue
+      }
       guard write.hasMetSnapshot else {
         throw SimulationViolation(
           "unknown outcome: \(response.reply.stamp.node) gives up on a write (\(error.message))")

@@ -175,10 +175,11 @@ extension SimulatedCluster {
     _ query: RangeQuery, _ after: Revision, _ stamp: ReplyHeader
   ) throws(SimulationViolation) {
     let watch = WatchQuery(range: query.range)
-    let hasChanged = (after.number + 1...max(after.number + 1, stamp.revision.number)).contains {
-      !oracle.responseChecker.store.events(of: $0, for: watch).isEmpty
-    }
-    guard hasChanged else {
+    let store = oracle.responseChecker.store
+    let revisions = after.number + 1..<max(after.number + 1, stamp.revision.number) + 1
+    let change = store.firstChange(in: revisions) { !store.events(of: $0, for: watch).isEmpty }
+    // A long poll reports a revision that a disaster may have lost as a change.
+    guard change != nil || after.number / 1_000_000 < store.compacted / 1_000_000 else {
       throw SimulationViolation(
         "watch: \(stamp.node) wakes a client for a key that has not changed")
     }

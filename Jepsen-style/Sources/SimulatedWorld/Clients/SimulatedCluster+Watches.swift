@@ -156,13 +156,13 @@ extension SimulatedCluster {
   private func firstMissed(_ index: Int, upTo revision: UInt64) -> UInt64? {
     guard let delivered = watchers[index].deliveredRevision else { return nil }
     watchers[index].quietUntil = max(watchers[index].quietUntil, delivered)
-    while watchers[index].quietUntil < revision {
-      let next = watchers[index].quietUntil + 1
-      let events = oracle.responseChecker.store.events(of: next, for: watchers[index].query)
-      guard events.isEmpty else { return next }
-      watchers[index].quietUntil = next
+    guard watchers[index].quietUntil < revision else { return nil }
+    let (store, query) = (oracle.responseChecker.store, watchers[index].query)
+    let missed = store.firstChange(in: watchers[index].quietUntil + 1..<revision + 1) {
+      !store.events(of: $0, for: query).isEmpty
     }
-    return nil
+    watchers[index].quietUntil = missed.map { $0 - 1 } ?? revision
+    return missed
   }
 
   /// Reconnects every watcher that is not connected to a current member.

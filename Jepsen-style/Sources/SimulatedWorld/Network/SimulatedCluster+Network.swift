@@ -81,42 +81,24 @@ extension SimulatedCluster {
   func dial(_ from: Int, _ to: Int, _ generation: UInt64) {
     guard network[from, to].generation == generation, !network[from, to].isUp, nodes[from].isUp
     else { return }
-    guard nodes[to].isUp, nodes[to].pausedUntil == nil, network.canConnect(from, to) else {
-      return redial(from, to)
-    }
-    guard !rejects(to, from) else { return redial(from, to) }
-    // Simulate the connection handshake, which reports the peer's disk ID (incarnation) and the
-    // highest feature level that both nodes support.
-    enqueue(.peerDisk(nodes[to].id, nodes[to].incarnation), to: nodes[from])
-    reportLevel(of: nodes[to], to: nodes[from])
-    if rejects(from, to) { redial(from, to) } else { network[from, to].isUp = true }
+    let acceptor = nodes[to].isUp ? nodes[to] : era.neighbor?.nodes[to] ?? nodes[to]
+    guard acceptor.pausedUntil == nil, network.canConnect(from, to),
+      shakeHands(nodes[from], acceptor)
+    else { return redial(from, to) }
+    network[from, to].isUp = true
   }
 
   func reportLevel(of peer: SimulatedNode, to node: SimulatedNode) {
     enqueue(.peerLevel(peer.id, min(node.supportedLevel, peer.supportedLevel)), to: node)
   }
 
-  /// Applies a new peer set, and closes the connection to any peer whose disk ID (incarnation)
-  /// differs from the one in the membership.
+  /// Applies a new peer set, and closes the connections to the peers that it rejects.
   func setPeers(_ peers: PeerSet, of node: SimulatedNode, _ process: NodeProcess) {
     process.peers = peers
-    for peer in nodes where peer !== node && rejects(node.nodeIndex, peer.nodeIndex) {
+    for peer in nodes where peer !== node && rejects(peer, at: node) {
       disconnect(node.nodeIndex, peer.nodeIndex, reset: false)
       disconnect(peer.nodeIndex, node.nodeIndex, reset: false)
     }
-  }
-
-  // Whether a node rejects a peer because the peer's disk ID (incarnation) differs from the one in
-  // the membership. If the node's configuration is older than the peer's, the node accepts the peer
-  // in order to catch up. Unlike in production, non-members are also accepted, which makes the test
-  // more demanding.
-  private func rejects(_ nodeIndex: Int, _ other: Int) -> Bool {
-    guard let own = nodes[nodeIndex].process?.peers else { return false }
-    // Reject a peer whose binary does not support the cluster's feature level.
-    if nodes[other].supportedLevel < own.level { return true }
-    guard let trusted = own.members[nodes[other].id]?.incarnation else { return false }
-    let theirs = nodes[other].process?.peers?.configuration ?? .zero
-    return trusted != nodes[other].incarnation && own.configuration >= theirs
   }
 
   func endStall(_ from: Int, _ to: Int) {

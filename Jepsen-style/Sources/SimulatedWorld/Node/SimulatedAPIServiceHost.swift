@@ -66,6 +66,11 @@ final class SimulatedAPIServiceHost: TimeAndRandomSource, AuditSink {
     return context
   }
 
+  /// Performs a linearizable read for the node itself, and reports whether it succeeded.
+  func synchronize(timeout: TimeSpan, _ completion: @escaping (Bool) -> Void) {
+    layers?.direct.synchronize(timeout: timeout) { completion((try? $0.get()) != nil) }
+  }
+
   func hangUp(_ connection: UInt64) {
     watches[connection] = nil
     connections.removeValue(forKey: connection)?.end()

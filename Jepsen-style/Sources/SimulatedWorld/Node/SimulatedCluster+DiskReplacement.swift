@@ -120,11 +120,13 @@ extension SimulatedCluster {
     return DiskIncarnation(incarnations)
   }
 
-  func format(_ node: SimulatedNode, genesis: Entry?) throws(SimulationViolation) {
+  func format(_ node: SimulatedNode, genesis: Entry?, of epoch: ClusterID? = nil)
+    throws(SimulationViolation)
+  {
     do throws(LogError) {
       try WriteAheadLog.format(
         node.disk,
-        DiskIdentity(cluster: cluster, node: node.id, incarnation: node.incarnation),
+        DiskIdentity(cluster: epoch ?? cluster, node: node.id, incarnation: node.incarnation),
         genesis: genesis, level: initialLevel, logOptions)
     } catch {
       throw SimulationViolation("\(node.id): an empty disk cannot be formatted: \(error)")

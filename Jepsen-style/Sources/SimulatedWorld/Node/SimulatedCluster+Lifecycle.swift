@@ -28,14 +28,19 @@ extension SimulatedCluster {
     do throws(LogError) { shutdown = try CleanShutdownRecord.take(from: node.disk) } catch {
       throw SimulationViolation("\(node.id) cannot remove the record of its clean stop: \(error)")
     }
+    guard let epochs = try? RecoveryEpochFile.read(node.disk, of: recovery.identity.cluster) else {
+      throw SimulationViolation("\(node.id) cannot read which epochs have superseded it")
+    }
+    var settings = replicaSettings(node)
+    settings.supersession = epochs.supersessions.first
     let process = NodeProcess(
       Replica(
-        settings: replicaSettings(node), recovered: RecoveredRaftState(recovery, after: shutdown),
+        settings: settings, recovered: RecoveredRaftState(recovery, after: shutdown),
         store: store,
         seed: diskRandom.next(), at: node.clock.local(now)),
       SimulatedStorageWorker(log, hardState: node.hardState, durable: DurableLogTracker(recovery)),
       SimulatedSnapshotWorker(node.disk, chunkBytes: parameters.chunkBytes),
-      SimulatedAPIServiceHost(of: node, in: self))
+      SimulatedAPIServiceHost(of: node, in: self), recovery.identity, epochs)
     process.damagedSnapshots = recovery.damaged.map(\.index)
     process.servedBeforeStart = node.served
     node.process = process
@@ -48,9 +53,10 @@ extension SimulatedCluster {
       // A run's first connections are never dialed, and the peer would pass for an earlier release.
       if network[node.nodeIndex, peer.nodeIndex].isUp { reportLevel(of: peer, to: node) }
     }
-    takeBackup(of: node)
+    copyDirectory(of: node)
     for position in recovery.damaged.prefix(1) { enqueue(.snapshotDamaged(position), to: node) }
     startHosting(on: node)
+    startBackups(on: node)
     enqueue(.details(NodeProcessInfo(), conditions: []), to: node)
     enqueue(.timePassed, to: node)
   }
@@ -98,6 +104,7 @@ extension SimulatedCluster {
       throw SimulationViolation(
         "\(node.id) had synced \(node.synced), after the crash its log ends at \(log.last)")
     }
+    try checkRecordedEnd(node, recovery)
     if log.last < node.synced { exempt(.interruptedOverwrite) }
     let hardState = recovery.ballot
     guard
@@ -127,6 +134,7 @@ extension SimulatedCluster {
       clientAddress: "\(node.id):2", peerAddress: "\(node.id):1",
       virtualAddress: isWitness(node) ? nil : "10.0.0.1:1")
     settings.isWitness = isWitness(node)
+    settings.makesBackups = parameters.makesBackups
     if node.host != nil { settings.addressLeasePolicy = leasePolicy(.gate) }
     settings.servesAddresses = parameters.services > 0 && !settings.isWitness
     settings.limits.minSnapshotBytes = 1 << 20
@@ -189,6 +197,7 @@ extension SimulatedCluster {
   /// Cleans up after a process exits: releases its addresses and closes its connections.
   /// - Parameter crashKind: nil after a graceful shutdown.
   func removeProcess(_ node: SimulatedNode, _ crashKind: CrashKind? = .process) {
+    endBackups(on: node, by: crashKind)
     node.lastConfiguration =
       node.process.flatMap(MembershipAtLogIndex.init) ?? node.lastConfiguration
     node.process = nil
@@ -210,6 +219,7 @@ extension SimulatedCluster {
     note("\(node.id)", "has stopped")
     if let process = node.process {
       finishStorage(node, process)
+      rewriteBeforeExit(node, process)
       // Ignore write errors: without the clean-shutdown record, the next start simply recovers as
       // after a crash.
       process.storage.recordSyncedEnd()

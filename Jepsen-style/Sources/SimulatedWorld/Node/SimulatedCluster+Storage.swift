@@ -69,7 +69,7 @@ extension SimulatedCluster {
 
   /// Injects the node's pending crash, if any, and returns whether it did.
   private func crashIfPending(_ node: SimulatedNode) -> Bool {
-    guard let crashKind = node.pendingCrash else { return false }
+    guard let crashKind = node.pendingCrash, !node.awaitsRewrite else { return false }
     crash(node, crashKind)
     schedule(.start(node.nodeIndex), in: diskRandom.span(from: .zero, to: .seconds(2)))
     return true
@@ -80,7 +80,11 @@ extension SimulatedCluster {
     guard let process = node.process, let results = performBatch(node, process.storage) else {
       return
     }
+    try checkRewrite(results, of: node)
     for result in results { enqueue(result, to: node) }
+    for case .logSynced(let completion) in results {
+      (process.idleProbes, process.acknowledgedEnd) = (0, completion.position)
+    }
     if let error = process.storage.error {
       // As in production, a fatal log error ends the process once the event loop has handled the
       // earlier inputs.

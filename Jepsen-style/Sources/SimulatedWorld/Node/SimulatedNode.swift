@@ -1,5 +1,7 @@
 internal import Determinism
 internal import Faults
+internal import PeerProtocol
+internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
@@ -14,6 +16,8 @@ final class SimulatedNode {
   /// Identifies the disk. A different disk under the same node ID counts as a different voter.
   var incarnation: DiskIncarnation
   var clock: NodeClock
+  /// Nil unless the node makes backups.
+  var backupVolume: BackupVolume?
   var process: NodeProcess?
   /// Incremented at every start and exit, so that events for an earlier process are ignored.
   var runID = 0
@@ -59,8 +63,8 @@ final class SimulatedNode {
   var pendingCorruption: [SectorCorruption] = []
   /// Whether the disk lost synced data, and so must be replaced with an empty one.
   var mustReplaceDisk = false
-  /// Where the log ended before the data directory was restored from an older backup. Nil if no
-  /// backup was restored, or if the disk has since been given a new ID (incarnation).
+  /// Where the log ended before the data directory was restored from an older copy. Nil if no
+  /// copy was restored, or if the disk has since been given a new ID (incarnation).
   private(set) var logEndBeforeRollback: LogPosition?
   /// The configuration in effect when the process last exited.
   var lastConfiguration: MembershipAtLogIndex?
@@ -69,7 +73,7 @@ final class SimulatedNode {
   var supportedLevel = FeatureLevel.newest
   var nextSupportedLevel: FeatureLevel?
   /// A copy of the data directory, taken at an earlier start.
-  var backup: DataDirectoryBackup?
+  var oldCopy: DataDirectoryCopy?
 
   init(nodeIndex: Int, id: NodeID, clock: NodeClock, disk: SimulatedDisk) {
     self.nodeIndex = nodeIndex
@@ -83,7 +87,7 @@ final class SimulatedNode {
 
   var isDiskDegraded: Bool { syncDelay > .zero || hungDiskEvents != nil }
 
-  /// Whether restoring a backup has removed entries that were once synced, while the disk still has
+  /// Whether restoring a copy has removed entries that were once synced, while the disk still has
   /// the same ID (incarnation).
   var isRolledBack: Bool {
     guard let logEndBeforeRollback else { return false }
@@ -110,15 +114,28 @@ final class SimulatedNode {
     logEndBeforeRollback = nil
   }
 
-  /// Records that `backup` was restored, so that the simulator expects the disk to hold only the
-  /// data that was durable when the backup was taken.
-  func rollBack(to backup: DataDirectoryBackup, from logEnd: LogPosition) {
+  /// Records that `copy` was restored, so that the simulator expects the disk to hold only the
+  /// data that was durable when the copy was taken.
+  func rollBack(to copy: DataDirectoryCopy, from logEnd: LogPosition) {
     logEndBeforeRollback = max(logEnd, logEndBeforeRollback ?? logEnd)
-    synced = backup.synced
+    synced = copy.synced
     replacedFrom = nil
-    hardState = backup.hardState
+    hardState = copy.hardState
     votes = SortedMap()
     acknowledged = SortedMap()
+  }
+
+  /// The machine as an image of its disk would bring it back, with what must be found there.
+  func image() -> SimulatedNode {
+    let copy = SimulatedNode(nodeIndex: nodeIndex, id: id, clock: clock, disk: disk.copy())
+    (copy.incarnation, copy.synced, copy.hardState) = (incarnation, synced, hardState)
+    (copy.votes, copy.termsOfFormerDisks) = (votes, termsOfFormerDisks)
+    (copy.acknowledged, copy.served) = (acknowledged, served)
+    (copy.mustReplaceDisk, copy.logEndBeforeRollback) = (mustReplaceDisk, logEndBeforeRollback)
+    copy.lastConfiguration = process.flatMap(MembershipAtLogIndex.init) ?? lastConfiguration
+    copy.replacedFrom = replacedFrom
+    copy.recordInterruptedOverwrite(process?.storage.replacing)
+    return copy
   }
 
   /// Records that the process died while overwriting its log from `index` on. Does nothing for nil.
@@ -152,6 +169,16 @@ final class NodeProcess {
   let services: SimulatedAPIServiceHost
   /// The background job that is preparing a log segment file for future use, if any.
   var spareSegmentJob: SpareSegmentJob?
+  let identity: Handshake.Identity
+  var epochs: RecoveryEpochMonitor
+  let firstMembership: Membership?
+  /// Records of the log's end that the background thread has yet to sync.
+  var unsyncedEnds: [SyncedEndFile] = []
+  /// The disk probes that have ended since the log's last write, or nil if the disk has since
+  /// failed to store the record of its end.
+  var idleProbes: Int? = 0
+  /// The end of the last write whose completion this process has received.
+  var acknowledgedEnd: LogPosition?
   var inputs: [ReplicaInput] = []
   var releaseQueue = VIPReleaseQueue()
   /// Whether the replica has stopped, and the process only waits for the release of the VIP.
@@ -179,8 +206,12 @@ final class NodeProcess {
 
   init(
     _ replica: Replica, _ storage: SimulatedStorageWorker, _ snapshots: SimulatedSnapshotWorker,
-    _ services: SimulatedAPIServiceHost
+    _ services: SimulatedAPIServiceHost, _ disk: DiskIdentity, _ epochs: RecoveryEpochFile
   ) {
+    identity = Handshake.Identity(
+      cluster: disk.cluster, node: disk.node, incarnation: disk.incarnation)
+    self.epochs = RecoveryEpochMonitor(epochs, node: disk.node, disk: disk.incarnation)
+    firstMembership = replica.state.core.membership
     var replica = replica
     view = ObservedNodeState(&replica, nextDeadline: Instant(nanoseconds: 0))
     self.replica = replica

@@ -74,8 +74,8 @@ final class SimulatedSnapshotWorker {
       let file = try writer.finish()
       outcome.adopted = (file, .snapshotWritten(descriptor, bytes: UInt64(file.size)))
     } catch {
-      if case .diskFull = error { outcome.isDiskFull = true }
-      outcome.inputs.append(.snapshotFailed(descriptor.position))
+      if error.shortage != nil { outcome.isDiskFull = true }
+      outcome.inputs.append(.snapshotFailed(descriptor.position, cause: error.shortage))
     }
     return outcome
   }

@@ -21,6 +21,8 @@ final class SimulatedStorageWorker {
   private(set) var hardState: HardState?
   /// The entries that are known to be durable, for invariant checks.
   private(set) var durable: DurableLogTracker
+  private var hasUncheckedDeletion = false
+  var hasReportedLoss = false
 
   init(_ log: WriteAheadLog<SimulatedDisk>, hardState: HardState?, durable: DurableLogTracker) {
     writer = WALTaskExecutor(log)
@@ -29,6 +31,9 @@ final class SimulatedStorageWorker {
   }
 
   var isFull: Bool { writer.isFull }
+  var loss: FileLoss? { writer.loss }
+  /// Whether files were deleted since the last check, or that check's rewrite has not ended.
+  var awaitsRewrite: Bool { hasUncheckedDeletion || loss != nil }
   /// The fatal storage error, if any.
   var error: LogError? { writer.failure }
   /// The last durable log position.
@@ -54,7 +59,9 @@ final class SimulatedStorageWorker {
   /// Starts a batch of all queued tasks. Returns false if there is no work or a batch is in
   /// progress.
   func begin() -> Bool {
-    guard !isBusy, delayedResults == nil, !queued.isEmpty || isFull else { return false }
+    guard !isBusy, delayedResults == nil, !queued.isEmpty || isFull || writer.isRewriting else {
+      return false
+    }
     inProgress = queued
     queued = []
     isBusy = true
@@ -66,6 +73,7 @@ final class SimulatedStorageWorker {
   func complete() -> [ReplicaInput] {
     isBusy = false
     for case .job(.log(let write)) in inProgress { writes.append(write) }
+    for case .checkFiles in inProgress { hasUncheckedDeletion = false }
     let responses = writer.perform(inProgress)
     inProgress = []
     for case .hardStateSaved(let saved) in responses { hardState = saved }
@@ -81,8 +89,27 @@ final class SimulatedStorageWorker {
     return responses
   }
 
+  func noteDeletion() { hasUncheckedDeletion = true }
+
+  /// Checks the files of an idle worker without taking time, so that a seed's draws stay the same.
+  func checkFilesAtOnce() -> FileLoss? {
+    if !isBusy, !isFull { _ = writer.perform([.checkFiles]) }
+    return loss
+  }
+
+  /// Performs all queued tasks and then `tasks`, for a process that is exiting.
+  func finish(with tasks: [WALTask]) {
+    (queued, delayedResults) = (queued + tasks, nil)
+    while !queued.isEmpty || writer.isRewriting, error == nil, begin() { _ = complete() }
+  }
+
   /// Records the end of the log at a clean stop. A failure only costs the record.
   func recordSyncedEnd() { try? writer.recordSyncedEnd() }
+
+  /// Writes the end of an idle log, which needs no wait for the disk.
+  func writeSyncedEnd() { writer.writeSyncedEnd() }
+
+  func takeSyncedEnd() -> SyncedEndFile? { writer.takeSyncedEnd() }
 
   /// Returns a background job that prepares a log segment file for future use, or nil if none is
   /// needed.

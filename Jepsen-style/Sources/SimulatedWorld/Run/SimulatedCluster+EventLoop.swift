@@ -108,7 +108,9 @@ extension SimulatedCluster {
       }
     }
     for watchEvent in effects.notifications { services.port.receive(watchEvent) }
+    backUp(effects, of: node)
     if effects.probesDisk { probeDisk(of: node) }
+    if effects.recordsSyncedEnd { writeSyncedEnd(node, process) }
     for scan in effects.scans {
       // Models a background thread that reads an immutable view and finishes after a delay.
       let span = diskRandom.span(from: .zero, to: .milliseconds(20))

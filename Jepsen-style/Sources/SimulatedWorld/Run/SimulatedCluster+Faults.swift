@@ -33,7 +33,7 @@ extension SimulatedCluster {
     case .crash(let id, let crashKind, let span):
       // Postpone half of the crashes until the node's next storage operation, when a crash does the
       // most damage.
-      if node(id).isUp, diskRandom.chance(1, in: 2) {
+      if node(id).isUp, node(id).awaitsRewrite || diskRandom.chance(1, in: 2) {
         node(id).pendingCrash = crashKind
       } else {
         crash(node(id), crashKind)
@@ -79,7 +79,7 @@ extension SimulatedCluster {
       schedule(.freeze(node(id).nodeIndex, span), in: delay)
     case .snapshot(let id): return sendOperatorRequest(node(id), .takeSnapshot)
     case .churn(let kind): return self.injectMembershipChange(kind)
-    case .putBack(let id): return restoreBackup(node(id))
+    case .putBack(let id): return restoreOldCopy(node(id))
     }
     return true
   }

@@ -16,11 +16,14 @@ internal import SimulatedStorage
 // quorum must make progress, whether the other nodes are degraded or down.
 extension SimulatedCluster {
   func runSafetyPhase() throws(SimulationViolation) {
-    try run(until: now + parameters.safety)
+    let end = now + parameters.safety
+    try takeCopies(before: end)
+    try run(until: end)
     isSafetyPhase = false
     safetyEnded = now
     fleet?.nemesis.stop()
     fleet?.exclusivity.areReportsTimely = false
+    try awaitRewrites()
   }
 
   /// Heals a quorum of nodes and checks that it elects a leader, commits a write and converges.
@@ -444,7 +447,7 @@ extension SimulatedCluster {
     return clients[probe].lastOperationSucceeded
   }
 
-  private func checkHistories() throws(SimulationViolation) {
+  func checkHistories() throws(SimulationViolation) {
     for (recorder, property) in [(registers, ConsistencyProperty.register), (lists, .listAppend)]
     where !recorder.events.isEmpty {
       switch Properties.check(recorder.history, as: property, budget: Self.budget) {

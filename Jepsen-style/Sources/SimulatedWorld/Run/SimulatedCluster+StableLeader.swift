@@ -16,7 +16,7 @@ extension SimulatedCluster {
     mayCampaign = false
     defer { mayCampaign = true }
     let probe = makeProbe()
-    if nodes.shuffled(&diskRandom).contains(where: restoreBackup) {
+    if nodes.shuffled(&diskRandom).contains(where: restoreOldCopy) {
       statistics.faults.add(.oldCopy)
     }
     for _ in 0...diskRandom.below(5) { try writeUnderStableLeader(probe) }
@@ -55,7 +55,9 @@ extension SimulatedCluster {
       let start = now
       try run(until: now + timeout) { self.hasConverged }
       if hasConverged { return true }
-      guard keepsPace(nodes, &progress) || awaitsStalledVote(since: start) else { break }
+      if keepsPace(nodes, &progress) || awaitsStalledVote(since: start) { continue }
+      guard start < degradedSyncEnd else { break }
+      exempt(.degradedSyncAwaited)
     }
     let running = nodes.filter(\.isUp)
     if let leader {

@@ -18,6 +18,7 @@ internal import WriteAheadLog
 final class SimulatedCluster {
   let parameters: SwarmConfiguration
   var clientTimeout: TimeSpan
+  var era: Era
   var reduction = SimulationReduction()
   var now = Instant(nanoseconds: 0)
   var eventQueue: EventQueue<SimulationEvent>
@@ -78,12 +79,14 @@ final class SimulatedCluster {
   let cluster: ClusterID
   let genesis: Entry
 
-  init(_ parameters: SwarmConfiguration, _ random: inout SeededRandom, trace: ((String) -> Void)?)
-    throws(SimulationViolation)
-  {
-    self.parameters = parameters
+  /// - Parameter origin: What an earlier era has left, or nil to found a cluster.
+  init(
+    _ parameters: SwarmConfiguration, _ random: inout SeededRandom, trace: ((String) -> Void)?,
+    era: Era = Era(seed: 0, mayHaveDisasters: false), from origin: EraOrigin? = nil
+  ) throws(SimulationViolation) {
+    (self.parameters, self.era) = (parameters, era)
     clientTimeout = parameters.clientTimeout
-    transcript = EventTraceHasher(trace: trace)
+    transcript = origin?.transcript ?? EventTraceHasher(trace: trace)
     eventQueue = EventQueue(granularity: parameters.turnEvery)
     network = SimulatedNetwork(parameters, random.split())
     diskRandom = random.split()
@@ -99,7 +102,7 @@ final class SimulatedCluster {
     logOptions = LogOptions(
       segmentSize: parameters.segmentBytes, reserveSize: parameters.reserveBytes, spareLimit: 2,
       readTail: parameters.segmentBytes / 2)
-    cluster = ClusterID(random.next(), epoch: 1)
+    cluster = origin?.cluster ?? ClusterID(random.next(), epoch: 1)
     let members = ids.map {
       Member(
         id: $0, incarnation: DiskIncarnation($0.number), peerAddress: "\($0):1",
@@ -115,17 +118,22 @@ final class SimulatedCluster {
       let drift = Int64(random.below(2 * parameters.driftMost + 1)) - Int64(parameters.driftMost)
       let clock = NodeClock(
         drift: drift, origin: random.below(1 << 40),
-        wallOffset: 1_000_000_000 + Int64(random.below(1000)))
+        wallOffset: era.wallOffset + Int64(random.below(1000)))
       made.append(
         SimulatedNode(
           nodeIndex: nodeIndex, id: id, clock: clock,
           disk: SimulatedDisk(tear, keepsPreviousSectors: parameters.weights.hasDecay)))
     }
-    nodes = made
+    nodes = origin?.nodes ?? made
+    now = origin?.time ?? now
     addHosts(&random)
     for node in nodes where node.clock.drift != 0 { statistics.faults.add(.drift) }
-    try oracle.recordEntries(initialEntries, after: .origin, in: ids[0])
-    for node in nodes { try bootstrap(node) }
+    if let origin {
+      try inherit(origin)
+    } else {
+      try oracle.recordEntries(initialEntries, after: .origin, in: ids[0])
+      for node in nodes { try bootstrap(node) }
+    }
     scheduleInitialEvents()
   }
 
@@ -228,7 +236,8 @@ final class SimulatedCluster {
       if nodes[nodeIndex].runID == runID { try storageDone(nodes[nodeIndex]) }
     case .diskProbeDone(let nodeIndex, let runID, let began):
       guard nodes[nodeIndex].runID == runID else { return }
-      enqueue(.diskProbed(.synced(in: now.since(began))), to: nodes[nodeIndex])
+      try diskProbeDone(nodes[nodeIndex], began: began)
+      try checkFiles(of: nodes[nodeIndex])
     case .spareSegmentDone(let nodeIndex, let runID, let job):
       if nodes[nodeIndex].runID == runID { spareSegmentDone(nodes[nodeIndex], job) }
     case .snapshotDone(let nodeIndex, let runID, let queue):

@@ -58,7 +58,12 @@ public struct Simulation: Hashable, Sendable, Codable {
     parameters.nodes = nodes
     reduction.apply(to: &parameters)
     do throws(SimulationViolation) {
-      let world = try SimulatedCluster(parameters, &random, trace: tell)
+      let era = Era(
+        seed: seed,
+        mayHaveDisasters: [.swarm, .backups].contains(profile) && !fencesStayOpen
+          && !disksIgnoreSyncs)
+      let world = try SimulatedCluster(parameters, &random, trace: tell, era: era)
+      var eras = [world]
       world.reduction = reduction
       for node in world.nodes { node.disk.ignoresSyncsUntracked = disksIgnoreSyncs }
       world.fencesStayOpen = fencesStayOpen
@@ -67,24 +72,36 @@ public struct Simulation: Hashable, Sendable, Codable {
       var violation: SimulationViolation?
       do throws(SimulationViolation) {
         try world.runReadyNodes()
+        world.startCleanUps(seed: seed)
         try world.runSafetyPhase()
         try world.runStableLeaderPhase()
         try world.runLivenessPhase()
+        try world.runBackupPhase()
         try world.runAssessmentPhase()
+        try SimulatedCluster.runLaterEras(&eras)
       } catch {
         violation = error
-        world.note("!!", error.description)
+        eras.last?.note("!!", error.description)
       }
-      return report(world, violation)
+      return report(eras, violation)
     } catch {
       return Report(
         hash: 0, violation: error, tally: SimulationStatistics(), registers: [], lists: [])
     }
   }
 
-  private func report(_ world: SimulatedCluster, _ violation: SimulationViolation?) -> Report {
+  private func report(_ eras: [SimulatedCluster], _ violation: SimulationViolation?) -> Report {
+    let (first, last) = (eras[0], eras[eras.count - 1])
+    var total = SimulationStatistics()
+    for world in eras { total += statistics(of: world) }
+    (total.events, total.simulated) = (last.transcript.events, last.now.nanoseconds)
+    return Report(
+      hash: last.transcript.hash, violation: violation, tally: total,
+      registers: first.registers.events, lists: first.lists.events)
+  }
+
+  private func statistics(of world: SimulatedCluster) -> SimulationStatistics {
     var statistics = world.statistics
-    statistics.events = world.transcript.events
     statistics.situations[.election] = world.oracle.elections
     statistics.exemptions += world.oracle.exemptions
     if let fleet = world.fleet {
@@ -99,11 +116,8 @@ public struct Simulation: Hashable, Sendable, Codable {
       statistics.exemptions += fleet.reachability.exemptions
     }
     statistics.rivalHolders = world.fleet?.exclusivity.overlaps ?? 0
-    statistics.simulated = world.now.nanoseconds
     statistics.faults += world.network.counts
     for node in world.nodes { statistics.faults += node.disk.counts }
-    return Report(
-      hash: world.transcript.hash, violation: violation, tally: statistics,
-      registers: world.registers.events, lists: world.lists.events)
+    return statistics
   }
 }

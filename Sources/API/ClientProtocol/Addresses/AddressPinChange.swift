@@ -23,6 +23,7 @@ public enum AddressPinChange: Hashable, Sendable {
     static let hostIsOff: UInt8 = 3
     static let end: UInt8 = 4
     static let adopt: UInt8 = 5
+    static let adoptWithToken: UInt8 = 6
   }
 
   func write(to writer: inout ByteWriter) {
@@ -37,10 +38,11 @@ public enum AddressPinChange: Hashable, Sendable {
       writer.write(assignment)
       writer.write(index.number)
     case .adopt(let replaced, let next, let isForced):
-      writer.write(WireTag.adopt)
+      writer.write(next.pinToken == nil ? WireTag.adopt : WireTag.adoptWithToken)
       writer.write(optional: replaced) { $0.write($1) }
       next.write(to: &writer)
       writer.write(isForced)
+      if let token = next.pinToken { writer.write(token) }
     }
   }
 
@@ -52,10 +54,12 @@ public enum AddressPinChange: Hashable, Sendable {
     case WireTag.hostIsOff: self = .hostIsOff(NodeID(try reader.readUInt64()))
     case WireTag.end:
       self = .end(assignment: try reader.readUInt64(), LogIndex(try reader.readUInt64()))
-    case WireTag.adopt:
-      self = .adopt(
-        over: try reader.readBool() ? try reader.readUInt64() : nil,
-        try ServiceAddressOperation.Assignment(from: &reader), isForced: try reader.readBool())
+    case WireTag.adopt, WireTag.adoptWithToken:
+      let replaced = try reader.readBool() ? try reader.readUInt64() : nil
+      var next = try ServiceAddressOperation.Assignment(from: &reader)
+      let isForced = try reader.readBool()
+      if code == WireTag.adoptWithToken { next.pinToken = try reader.readUInt64() }
+      self = .adopt(over: replaced, next, isForced: isForced)
     default: throw .unknown("change of a pin", value: UInt64(code))
     }
   }

@@ -15,9 +15,14 @@ package enum HostPin: Hashable, Sendable {
     package var isForced: Bool
     /// Whether both the address and its unit are pinned.
     package var isComplete: Bool
+    /// The fencing token of a forced pin, from feature level 7.
+    package var token: UInt64?
 
-    package init(number: UInt64, isForced: Bool = false, isComplete: Bool = true) {
+    package init(
+      number: UInt64, isForced: Bool = false, isComplete: Bool = true, token: UInt64? = nil
+    ) {
       (self.number, self.isForced, self.isComplete) = (number, isForced, isComplete)
+      self.token = token
     }
   }
 
@@ -28,10 +33,11 @@ package enum HostPin: Hashable, Sendable {
     case .unknown: writer.write(UInt8(0))
     case .absent: writer.write(UInt8(1))
     case .present(let record):
-      writer.write(UInt8(2))
+      writer.write(UInt8(record.token == nil ? 2 : 3))
       writer.write(record.number)
       writer.write(record.isForced)
       writer.write(record.isComplete)
+      if let token = record.token { writer.write(token) }
     }
   }
 
@@ -40,11 +46,11 @@ package enum HostPin: Hashable, Sendable {
     switch code {
     case 0: self = .unknown
     case 1: self = .absent
-    case 2:
+    case 2, 3:
       self = .present(
         Record(
           number: try reader.readUInt64(), isForced: try reader.readBool(),
-          isComplete: try reader.readBool()))
+          isComplete: try reader.readBool(), token: code == 3 ? try reader.readUInt64() : nil))
     default: throw .unknown("state of a pin", value: UInt64(code))
     }
   }

@@ -144,9 +144,11 @@ extension AddressAssignment {
     writer.write(linger.nanoseconds)
     writer.write(since.milliseconds)
     reason.write(downtime: downtime, to: &writer)
-    writer.write(UInt8((isRecalled ? 1 : 0) | (retired == nil ? 0 : 2) | (pin == nil ? 0 : 4)))
+    let flags = UInt8((isRecalled ? 1 : 0) | (retired == nil ? 0 : 2) | (pin == nil ? 0 : 4))
+    writer.write(token == nil ? flags : flags | 8)
     retired?.write(to: &writer)
     pin?.write(to: &writer)
+    if let token { writer.write(token) }
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
@@ -161,10 +163,11 @@ extension AddressAssignment {
       reason: reason)
     self.downtime = downtime
     let flags = try reader.readUInt8()
-    guard flags <= 7 else { throw .unknown("flag", value: UInt64(flags)) }
+    guard flags <= 15 else { throw .unknown("flag", value: UInt64(flags)) }
     isRecalled = flags & 1 != 0
     if flags & 2 != 0 { retired = try RetiredSettings(from: &reader) }
     if flags & 4 != 0 { pin = try AddressPin(from: &reader) }
+    if flags & 8 != 0 { token = try reader.readUInt64() }
   }
 }
 

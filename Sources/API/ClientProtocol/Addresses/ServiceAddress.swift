@@ -126,6 +126,9 @@ public struct AddressAssignment: Hashable, Sendable {
   package var downtime: TimeSpan?
   package var retired: RetiredSettings?
   package var pin: AddressPin?
+  /// The fencing token for hooks. Nil if the assignment was made below feature level 7, where
+  /// `number` is the token.
+  package var token: UInt64?
 
   public init(
     number: UInt64, node: NodeID, life incarnation: UInt64, linger: TimeSpan, since: LogTime,

@@ -43,6 +43,9 @@ public enum ServiceAddressOperation: Hashable, Sendable {
     public let linger: TimeSpan
     public let reason: AssignmentReason
     package var downtime: TimeSpan?
+    /// The fencing token of the forced pin that `AddressPinChange.adopt` adopts, which later tokens
+    /// must exceed. Requires feature level 7.
+    package var pinToken: UInt64?
 
     public init(node: NodeID, life incarnation: UInt64, linger: TimeSpan, reason: AssignmentReason)
     {

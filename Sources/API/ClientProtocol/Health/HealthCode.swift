@@ -14,6 +14,7 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
   case nodeStopped = "node_stopped"
   case peerUnreachable = "peer_unreachable"
   case nodeUnreachable = "node_unreachable"
+  case filesLost = "files_lost"
   case diskFull = "disk_full"
   case diskHung = "disk_hung"
   case diskError = "disk_error"
@@ -38,10 +39,13 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
   case failoverSlow = "failover_slow"
   case duplicateNode = "duplicate_node"
   case otherEpoch = "other_epoch"
+  case rolledBack = "rolled_back"
+  case filesRewritten = "files_rewritten"
   case pinRejected = "pin_rejected"
   case settingsDiffer = "settings_differ"
   case diskLow = "disk_low"
   case memoryLow = "memory_low"
+  case historyShortened = "history_shortened"
   case budgetExhausted = "budget_exhausted"
   case quotaReached = "quota_reached"
   case hostLimit = "host_limit"
@@ -62,6 +66,7 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
   case backendsDown = "backends_down"
   case addressNoFailover = "address_no_failover"
   case addressPinned = "address_pinned"
+  case addressesDisabled = "addresses_disabled"
   case drained
   case twoVoters = "two_voters"
   case notChecked = "not_checked"
@@ -83,7 +88,8 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
     case .peerUnreachable, .linkDown:
       "open the peer port between all members; kvctl doctor on each host checks its firewall"
     case .nodeUnreachable: "start the node, or check its network"
-    case .diskFull, .diskLow, .snapshotFailed: "free up space on the node's data volume"
+    case .diskFull, .diskLow, .snapshotFailed:
+      "free up space on the node's data volume, or end the shortage that is named"
     case .configInvalid, .restartFails:
       "correct that, and check the result with kvctl doctor on the node's host"
     case .restartPending:
@@ -105,6 +111,12 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
     case .hostLimit: "raise that limit"
     case .tlsReloadFailed: "correct the file or setting; no restart is needed"
     case .notChecked: "run kvctl doctor on a member's host"
+    case .filesLost: "keep the node running, since it may have the only copy; see NODE-REPAIR.md"
+    case .filesRewritten: "find the job that changes files in node.data, and exclude that directory"
+    case .rolledBack: "run kvctl cluster raise-revision, and see docs/guides/ROLLBACKS.md"
+    case .historyShortened:
+      "find the writer with kvctl usage, raise memory.limit, or lower history.keep"
+    case .addressesDisabled: "once the original cluster is gone for good, run kvctl address enable"
     case .diskHung, .diskError: "check the node's storage device"
     case .logCorrupt: "start all other voters; if none has the entry, see kvctl recover plan"
     case .stateCorrupt: "wait for another node's snapshot, and check this node's memory and disk"

@@ -30,7 +30,7 @@ extension NodeStatus {
   package func has(_ code: HealthCode) -> Bool { condition(code) != nil }
 
   /// Whether the node is reachable and its disk can store log entries.
-  package var canStore: Bool { reachable && !has(.diskFull) && !has(.diskHung) }
+  package var canStore: Bool { reachable && !has(.diskFull) && !has(.diskHung) && !has(.filesLost) }
 
   var refusesClients: Bool { has(.certificateInvalid) || has(.clientsClosed) }
 

@@ -17,6 +17,11 @@ struct ProblemFinder {
 
   private var responding: [NodeStatus] { status.nodes.filter(\.reachable) }
 
+  /// In a restored copy, an address without a holder is the intended state, and no outage.
+  private var areAddressesDisabled: Bool {
+    status.isCopy && responding.allSatisfy { $0.has(.addressesDisabled) }
+  }
+
   private func problems(of node: NodeStatus) -> [Problem] {
     var conditions = node.reachable ? node.conditions + measuredConditions(of: node) : []
     if status.cutOff.contains(node.id) {
@@ -29,13 +34,29 @@ struct ProblemFinder {
       let message = "is not a member (it was removed, or has not been added)"
       conditions.append(NodeCondition(.notMember, message))
     }
+    conditions.removeAll { $0.message == ReleasedRemarks.idleCopy }
     // The leader's conditions abridge the list of addresses.
     let abridged: [HealthCode] = [.addressDown, .addressUnknown, .addressNoFailover]
-    return conditions.filter { status.addresses == nil || !abridged.contains($0.code) }.map {
-      Problem(
+    let isListed = status.addresses != nil || areAddressesDisabled
+    if node.has(.diskFull) { conditions.removeAll { $0.code == .diskLow } }
+    return conditions.filter { !isListed || !abridged.contains($0.code) }.map {
+      var problem = Problem(
         $0.code, of: node.id, $0.message + measurement(for: $0.code, of: node),
         isOutage: causesOutage($0.code, on: node))
+      if $0.code == .logCorrupt, problem.isOutage { problem.remedy = corruptLogRemedy }
+      return problem
     }
+  }
+
+  /// The next step when a corrupt log may be what prevents an election.
+  private var corruptLogRemedy: String {
+    let absent = status.nodes.filter { $0.isVoter && !status.isConnected($0) }.map(\.id.description)
+    guard !absent.isEmpty else {
+      return "if no leader is elected within a minute, no voter has an intact copy: stop the "
+        + "nodes, and see kvctl recover plan"
+    }
+    return "start \(absent.joined(separator: " and ")), which may have an intact copy; if that is "
+      + "impossible, see kvctl recover plan"
   }
 
   /// The evidence that a released sentence lacks.
@@ -52,7 +73,7 @@ struct ProblemFinder {
     case .superseded, .notMember, .rejected: return !quorum.isLed
     case .logCorrupt, .stateCorrupt: return node.isVoter && !quorum.isLed
     case .peerUnreachable, .nodeUnreachable: return node.isVoter && !quorum.canCommit
-    case .diskHung: return node.isVoter && !quorum.canCommit
+    case .diskHung, .filesLost: return node.isVoter && !quorum.canCommit
     case .diskFull: return isLeader || node.isVoter && !quorum.canCommit
     case .memoryFull: return isLeader
     case .certificateInvalid, .clientsClosed: return isLeader || node.details?.isWitness != true
@@ -68,12 +89,14 @@ struct ProblemFinder {
     var found: [NodeCondition] = []
     let used = details.memoryBytes ?? 0
     // A snapshot needs at most as much space as the data takes in memory.
-    if let free = details.diskFreeBytes, !node.has(.diskFull),
+    if let free = details.diskFreeBytes,
       free < Limits.diskReserve || free - Limits.diskReserve < used
     {
       found.append(NodeCondition(.diskLow, "has only \(free >> 20) MiB of free disk space"))
     }
-    if let limit = details.memoryLimitBytes, used >= limit / 10 * 9, !node.has(.memoryFull) {
+    if let limit = details.memoryLimitBytes, used >= limit / 10 * 9, !node.has(.memoryFull),
+      !node.has(.historyShortened)
+    {
       let message = "uses \(used >> 20) MiB, close to its memory.limit of \(limit >> 20) MiB"
       found.append(NodeCondition(.memoryLow, message))
     }
@@ -98,7 +121,11 @@ struct ProblemFinder {
     let message =
       status.leader.map { "the leader, \($0), does not respond" }
       ?? "no leader, although a majority of the voters responds"
-    return [Problem(.noLeader, message, isOutage: true)]
+    var problem = Problem(.noLeader, message, isOutage: true)
+    if status.leader == nil, responding.contains(where: { $0.isVoter && $0.has(.logCorrupt) }) {
+      problem.remedy = corruptLogRemedy
+    }
+    return [problem]
   }
 
   private var links: [Problem] {
@@ -142,7 +169,8 @@ struct ProblemFinder {
   }
 
   private var addresses: [Problem] {
-    (status.addresses ?? []).flatMap { address in
+    guard !areAddressesDisabled else { return [] }
+    return (status.addresses ?? []).flatMap { address in
       var found: [Problem] = []
       let subject = "\(address.name) at \(address.address)"
       if let code = address.code {
@@ -209,6 +237,9 @@ struct ProblemFinder {
 }
 
 extension ClusterStatus {
+  /// Whether a node reports that it is part of a restored copy, whose addresses are disabled.
+  package var isCopy: Bool { nodes.contains { $0.reachable && $0.has(.addressesDisabled) } }
+
   package static let twoVotersWarning =
     "two voters tolerate no failure: add a third or a witness (kvctl setup --join TOKEN "
     + "--witness), or, before shutting one down, run kvctl member demote NODE"

@@ -9,6 +9,12 @@ package enum ReleasedRemarks {
   package static let vipBlockedPrefix = "holds the VIP, but cannot serve clients on it"
   package static let rejectedPrefix = "is rejected by"
   package static let supersededPrefix = "is superseded by recovery"
+  package static let copyPrefix = "is a restored copy, and has disabled:"
+  package static let rolledBackPrefix = "has backups of writes that the cluster has lost"
+  /// Not a remark, but `kvctl` finds it in the readiness check of any release that sends it.
+  package static let corruptLogPrefix = "has a corrupt log"
+  /// The condition of a copy that has only keys, which is no problem.
+  package static let idleCopy = "\(copyPrefix) nothing so far"
   package static let addressSuffix = ": see kvctl address ls"
   /// Below level 5, these stand for the flags `isLeaving` and `blocksTakeover` of a health report.
   package static let leaving = "the node is stopping"
@@ -17,7 +23,7 @@ package enum ReleasedRemarks {
   private static let prefixes: [(text: String, code: HealthCode)] = [
     (diskFull, .diskFull), (memoryFull, .memoryFull), (diskHung, .diskHung),
     (snapshotFailed, .snapshotFailed), (vipBlockedPrefix, .vipBlocked),
-    (rejectedPrefix, .rejected), (supersededPrefix, .superseded),
+    (rejectedPrefix, .rejected), (supersededPrefix, .superseded), (copyPrefix, .addressesDisabled),
     ("was contacted by node", .otherEpoch),
     ("has a certificate for clients that", .certificateInvalid),
     ("has a duplicate", .duplicateNode), ("rejects a second node", .duplicateNode),
@@ -25,6 +31,7 @@ package enum ReleasedRemarks {
     ("is leader but cannot acquire the VIP", .vipLacking), ("cannot hold the VIP", .vipUnable),
     ("reports that the VIP has no standby", .vipNoStandby),
     ("has a backup problem", .backupFailing), ("is drained", .drained),
+    (rolledBackPrefix, .rolledBack),
     ("has a clock that", .clockSkew), ("keeps ", .addressPinned), ("had a pin of", .pinRejected),
   ]
 
@@ -65,9 +72,12 @@ package enum ReleasedRemarks {
   package static func remarks(for conditions: [NodeCondition]) -> [String] {
     let later: [HealthCode] = [
       .logCorrupt, .stateCorrupt, .tlsReloadFailed, .diskError, .clientsClosed, .auditFailing,
-      .logBlocked, .budgetExhausted, .restartPending,
+      .logBlocked, .budgetExhausted, .restartPending, .diskLow,
     ]
-    return conditions.filter { !later.contains($0.code) }.map(\.message)
+    // 0.3.0 compares these two sentences whole, so they go without their cause.
+    return conditions.filter { !later.contains($0.code) }.map {
+      $0.code == .diskFull ? diskFull : $0.code == .snapshotFailed ? snapshotFailed : $0.message
+    }
   }
 
   package static func isLeaving(_ health: ServiceHealth) -> Bool { health.remark == leaving }

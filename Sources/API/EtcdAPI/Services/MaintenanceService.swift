@@ -45,7 +45,9 @@ enum MaintenanceService {
     if status.isOutOfSpace, status.role == .leader {
       errors.append("memberID:\(status.id.number) alarm:NOSPACE ")
     }
-    errors += [.diskFull, .diskHung].compactMap(status.condition).map { "this node \($0.message)" }
+    errors += [.diskFull, .diskHung, .filesLost].compactMap(status.condition).map {
+      "this node \($0.message)"
+    }
     if status.standing == .stranger { errors.append("this node is not a member of the cluster") }
     return errors
   }

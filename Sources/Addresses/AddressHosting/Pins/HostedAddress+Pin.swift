@@ -28,14 +28,14 @@ extension HostedAddress {
 
   // MARK: Inputs
 
-  mutating func requestPin(_ term: Term, isForced: Bool, at now: Instant) {
+  mutating func requestPin(_ term: Term, isForced: Bool, token: UInt64? = nil, at now: Instant) {
     pinning.finishRequest(failure: "a later request replaced this one")
     if isForced, hold != nil { return pinning.results.append("this host already holds \(address)") }
     guard isForced || hold?.hasAddress == true && (isPinned || hold?.term == term) else {
       return pinning.results.append("this host does not hold \(address)")
     }
     pinning.request = PinProgress.Request(
-      term: term, isForced: isForced, deadline: now + Limits.pinTimeout,
+      term: term, isForced: isForced, token: token, deadline: now + Limits.pinTimeout,
       stage: isForced ? .waiting : .pinning)
     (pinning.unpinUntil, pinning.isInherited) = (nil, false)
   }
@@ -78,7 +78,10 @@ extension HostedAddress {
 
   private mutating func adopt(_ pin: GuardPin, _ context: inout HostingContext) {
     if hold == nil {
-      hold = Hold(term: pin.term, service: entry?.service ?? placeholder, hasAddress: true)
+      let token = pinning.marker?.assignment?.fencingToken ?? 0
+      hold = Hold(
+        term: pin.term, service: entry?.service ?? placeholder,
+        token: token > pin.term.number ? token : nil, hasAddress: true)
       pinning.finishRequest(failure: "\(address) is already pinned on this host")
       pinning.isInherited = true
       hooks.adoptPinned(pinning.marker ?? .unknown, at: context.now)
@@ -100,7 +103,7 @@ extension HostedAddress {
     guard hooks.isClaimDeferred, !pinning.isInherited, let hold, hold.end == nil,
       let service = entry?.service
     else { return }
-    hooks.addressClaimed(service, assignment: hold.term.number)
+    hooks.addressClaimed(service, token: entry?.hold?.token ?? hold.term.number)
   }
 
   /// Whether the parts that cannot change under a lease are as the table defines them.
@@ -197,7 +200,8 @@ extension HostedAddress {
       let service = entry?.service
     else { return }
     pinning.request?.stage = .pinning
-    hold = Hold(term: request.term, service: service)
+    hold = Hold(term: request.term, service: service, token: request.token)
+    forcedPin = request.token.map { (request.term, $0) }
     guarded?.channel.claim(request.term, until: request.deadline, isForced: true, &context)
   }
 
@@ -230,7 +234,9 @@ extension HostedAddress {
       let isUnitPinned = unit.map { $0.pin.record?.pin == pin } ?? true
       let isComplete = isUnitPinned && addressPin.rejection == nil && hold?.end == nil
       return .present(
-        .init(number: pin.term.number, isForced: pin.isForced, isComplete: isComplete))
+        .init(
+          number: pin.term.number, isForced: pin.isForced, isComplete: isComplete,
+          token: pin.isForced ? hold?.token : nil))
     }
     if isPinned || unit?.mayBePinned == true { return .unknown }
     if pinning.previousHost.isBlocking { return .unknown }

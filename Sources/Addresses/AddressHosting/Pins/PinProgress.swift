@@ -11,6 +11,7 @@ struct PinProgress: Sendable {
 
     let term: Term
     let isForced: Bool
+    let token: UInt64?
     let deadline: Instant
     var stage: Stage
   }

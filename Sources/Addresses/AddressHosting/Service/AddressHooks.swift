@@ -52,14 +52,14 @@ struct AddressHooks: Sendable {
     setupFailure = nil
   }
 
-  mutating func addressClaimed(_ service: ServiceAddress, assignment: UInt64) {
+  mutating func addressClaimed(_ service: ServiceAddress, token: UInt64) {
     isClaimDeferred = false
     guard let hook = service.hook else { return }
     let timeout = service.options.hookTimeout ?? ServiceAddressOptions.defaultHookTimeout
     wanted = AssignmentHook(
-      hook: hook, address: "\(service.address)", service: service.name, fencingToken: assignment,
+      hook: hook, address: "\(service.address)", service: service.name, fencingToken: token,
       timeoutMilliseconds: timeout.milliseconds)
-    schedule.claimed(assignment)
+    schedule.claimed(token)
   }
 
   mutating func addressReleased(at now: Instant) {

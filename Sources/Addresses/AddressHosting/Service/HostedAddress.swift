@@ -13,6 +13,8 @@ struct HostedAddress: Sendable {
   struct Hold: Sendable {
     var term: Term
     let service: ServiceAddress
+    /// The fencing token for hooks, unless that is `term`, as below feature level 7.
+    let token: UInt64?
     /// Whether vipguard has confirmed the claim, and not yet its end.
     var hasAddress = false
     /// What to report once everything has stopped. Nil while the hold goes on.
@@ -40,6 +42,8 @@ struct HostedAddress: Sendable {
   var hooks: AddressHooks
   var hold: Hold?
   var pinning: PinProgress
+  /// The latest pin that was forced on this host with a fencing token.
+  var forcedPin: (term: Term, token: UInt64)?
   /// A failure that only another attempt could disprove. It counts for a while, so that the leader
   /// tries another host first.
   private var penalty: (health: ServiceHealth, until: Instant)?
@@ -129,7 +133,8 @@ struct HostedAddress: Sendable {
       probe.start(
         through: channel, rules: balancers.rules, isAssigned: entry?.hold != nil, &context)
     case .pin(let number): requestPin(Term(number), isForced: false, at: context.now)
-    case .forcePin(let number): requestPin(Term(number), isForced: true, at: context.now)
+    case .forcePin(let number, let token):
+      requestPin(Term(number), isForced: true, token: token, at: context.now)
     case .unpin(let number, let until): requestUnpin(to: Term(number), until: until, &context)
     // The number of a pin may be changing.
     case .release(let number) where isPinned:
@@ -162,7 +167,9 @@ struct HostedAddress: Sendable {
       if readiness.state != .unable { countRejection(readiness.remark, at: context.now) }
       return context.report(.service(address, .refused(term.number)))
     }
-    (hold, penalty) = (Hold(term: term, service: service), nil)
+    // An assignment that resumes after a forced pin must not bring its older token back.
+    let token = forcedPin.flatMap { term <= $0.term ? $0.token + 1 : nil } ?? entry?.hold?.token
+    (hold, penalty) = (Hold(term: term, service: service, token: token), nil)
     registerNotice(&context)
     guarded?.channel.claim(term, until: until, &context)
   }
@@ -212,7 +219,7 @@ struct HostedAddress: Sendable {
       context.log(.notice, "holds \(address) (\(service.name))")
       context.report(.service(address, .claimed(term.number)))
       unit?.start(term, until: until, &context)
-      hooks.addressClaimed(service, assignment: term.number)
+      hooks.addressClaimed(service, token: hold?.token ?? term.number)
     case .rejected(_, let rejection):
       switch rejection {
       case .late, .staleTerm: countRejection("\(rejection)", at: context.now)

@@ -14,9 +14,9 @@ package enum AddressLeaseAction: Hashable, Sendable {
   /// Keep the claimed address and its unit without renewal, or give the host's pin this number. The
   /// result is `pinFinished`.
   case pin(UInt64)
-  /// Probe the address, then claim and pin it without a lease. The number is only a fencing token.
-  /// The result is `pinFinished`.
-  case forcePin(UInt64)
+  /// Probe the address, then claim and pin it without a lease. The number is the end of the
+  /// node's log, and also the fencing token if `token` is nil. The result is `pinFinished`.
+  case forcePin(UInt64, token: UInt64?)
   /// Turn the pin back into a lease that ends at the deadline, or extend that lease.
   case unpin(UInt64, until: Instant)
   /// Probe the address from outside, or on its holder only the gateway. The result is a
@@ -143,10 +143,10 @@ struct LocalAddressState: Hashable, Sendable {
   }
 
   /// Nil while the host still has the address, or has not said that it has no pin.
-  mutating func forcePin(token: UInt64) -> AddressLeaseAction? {
+  mutating func forcePin(_ number: UInt64, token: UInt64?) -> AddressLeaseAction? {
     guard phase == .free, pin.reported == .absent else { return nil }
-    pin.force(token)
-    return .forcePin(token)
+    pin.force(number, token: token)
+    return .forcePin(number, token: token)
   }
 
   /// Returns the action that the host must perform now, if any.

@@ -8,7 +8,7 @@ internal import Determinism
 struct LocalPinState: Hashable, Sendable {
   private enum Request: Hashable, Sendable {
     case pin
-    case force(UInt64)
+    case force(HostPin.Record)
   }
 
   /// The pin of this process's assignment in the address table.
@@ -28,9 +28,7 @@ struct LocalPinState: Hashable, Sendable {
   var mustRelease: Bool { isUnwanted && !isBusy }
 
   var reported: HostPin {
-    if case .force(let number) = request {
-      return .present(HostPin.Record(number: number, isForced: true, isComplete: false))
-    }
+    if case .force(let record) = request { return .present(record) }
     guard var record = observed.record else { return isBusy ? .unknown : observed }
     if hasSentUnpin || isUnwanted || isBusy { record.isComplete = false }
     return .present(record)
@@ -49,7 +47,10 @@ struct LocalPinState: Hashable, Sendable {
     observe(observed)
   }
 
-  mutating func force(_ number: UInt64) { (request, failure) = (.force(number), nil) }
+  mutating func force(_ number: UInt64, token: UInt64?) {
+    let record = HostPin.Record(number: number, isForced: true, isComplete: false, token: token)
+    (request, failure) = (.force(record), nil)
+  }
 
   /// Marks the pin for release.
   /// - Returns: false if there is none, or it was already marked.

@@ -261,8 +261,10 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   package func pinFailure(of address: IPAddress) -> String? { states[address]?.pin.failure }
 
   /// - Returns: the action for the host, or nil if it is too early.
-  package mutating func forcePin(_ address: IPAddress, token: UInt64) -> ServiceAddressAction? {
-    let action = states.update(address) { $0.forcePin(token: token) } ?? nil
+  package mutating func forcePin(_ address: IPAddress, number: UInt64, token: UInt64?)
+    -> ServiceAddressAction?
+  {
+    let action = states.update(address) { $0.forcePin(number, token: token) } ?? nil
     return action.map { ServiceAddressAction(address: address, action: $0) }
   }
 

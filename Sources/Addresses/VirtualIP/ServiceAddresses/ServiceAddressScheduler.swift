@@ -216,7 +216,10 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     case .wait: return nil
     case .end(let assignment, let index):
       return propose(.pin(address, .end(assignment: assignment, index)), entry, at: now)
-    case .adopt(let next, let isForced, let awaitsLease):
+    case .adopt(var next, let isForced, let awaitsLease):
+      if cluster.level >= .timedTokens {
+        next.pinToken = reports[next.node]?.report.pins[address]?.record?.token
+      }
       if awaitsLease, let hold = entry.hold {
         guard now >= subleases.end(of: hold, stopTimeout: entry.stopTimeout) else { return nil }
         // A holder without a pin starts the service anew, as after any other assignment.

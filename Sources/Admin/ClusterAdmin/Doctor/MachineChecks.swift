@@ -131,6 +131,9 @@ package struct MachineChecks {
     } catch {
       checks.append(.note("free_space", "cannot measure the free space in \(data)"))
     }
+    if let warning = PosixFileSystem(root: data, access: .readOnly).inodeWarning {
+      checks.append(HostCheck("free_inodes", warning, failure: .diskLow))
+    }
     return await checks + DiskProbe.check(data, on: MultiThreadedEventLoopGroup.singleton.any())
   }
 

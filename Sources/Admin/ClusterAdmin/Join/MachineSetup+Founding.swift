@@ -31,12 +31,13 @@ extension MachineSetup {
   func replacesWaitingFounder() async throws(CommandFailure) -> Bool {
     guard existing == nil, configuration.original?[.clusterFounders] != nil,
       let old = configuration.original.flatMap(BasicNodeConfiguration.init), let data = old.data,
-      old.id != options.founderID, try Paths.exists(data + "/founding")
+      old.id != options.founderID, try Paths.exists(MembershipRecord.permit(in: data))
     else { return false }
     guard hasFounders || options.isRestore else {
       throw CommandFailure(
         "this machine waits to found a cluster: repeat the command with --founders and --secret, "
-          + "or stop the service and delete \(data) and \(configuration.path); nothing was changed")
+          + "or stop the service, delete \(data) and \(configuration.path), and pass --reset; "
+          + "nothing was changed")
     }
     transaction.report(.remove, data)
     guard !transaction.isDryRun else { return true }
@@ -95,14 +96,19 @@ extension MachineSetup {
       (.clusterSecret, secretDirectory),
     ]
     try await start(id, inherited: settings, secret: files)
-    guard existing == nil, !transaction.isDryRun, SystemdController.isPresent else {
+    guard existing == nil, !transaction.isDryRun else { return .configured }
+    // The node may have joined already, and used up its permit.
+    let mayFound = try Paths.exists(MembershipRecord.permit(in: data))
+    let obstacle = try mayFound || Paths.exists(data + "/identity") ? nil : record?.explanation
+    guard SystemdController.isPresent else {
+      if let obstacle { monitor.warn(obstacle) }
       return .configured
     }
     try dialer.encrypt(asStartingNodeIn: data)
     let others = founders.filter { $0 != client.host }.map { Endpoint(host: $0, port: client.port) }
     let cluster = KeyValueClient(
       ClientConfiguration(toward: others, deadline: .seconds(2), dialer: dialer))
-    let absent = try await waitForCluster(cluster, as: id, among: founders)
+    let absent = try await waitForCluster(cluster, as: id, among: founders, obstacle: obstacle)
     guard absent.isEmpty else { return .waiting(for: absent) }
     let node = NodeID(id)
     let goal = try Self.goal(
@@ -115,9 +121,10 @@ extension MachineSetup {
 
   /// Waits until the local node belongs to a cluster. Returns the founders that do not run yet, if
   /// no cluster exists.
-  private func waitForCluster(_ others: KeyValueClient, as id: UInt64, among founders: [String])
-    async throws(CommandFailure) -> [String]
-  {
+  /// - Parameter obstacle: why the node can only rejoin a cluster, if so.
+  private func waitForCluster(
+    _ others: KeyValueClient, as id: UInt64, among founders: [String], obstacle: String?
+  ) async throws(CommandFailure) -> [String] {
     let began = ContinuousClock.now
     defer { monitor.clear() }
     while try await waitForResponse().cluster == nil {
@@ -139,6 +146,7 @@ extension MachineSetup {
           case .alive, .unknown: areEmpty = false
           }
         }
+        if areEmpty, let obstacle { throw CommandFailure(obstacle, status: .unavailable) }
         if areEmpty, !absent.isEmpty { return absent }
         if let member = (try? await others.members())?[NodeID(id)],
           member.clientAddress != "\(client)"

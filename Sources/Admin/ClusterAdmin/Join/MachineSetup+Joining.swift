@@ -219,7 +219,8 @@ extension MachineSetup {
           + "a new ID")
     }
     let goal = try Self.goal(of: node, currently: member?.standing, targetRole: targetRole)
-    try await start(id, inherited: inherited(from: cluster, status, isVoter: goal == .voter))
+    try await start(
+      id, inherited: inherited(from: cluster, status, isVoter: goal == .voter), joining: status)
     var waiter = MembershipChangeWaiter(node: node, goal: goal, monitor: monitor)
     do {
       // Wait for the node to respond only if its data directory is empty. A node with data responds
@@ -321,6 +322,14 @@ extension MachineSetup {
     }
   }
 
+  private func inheritsBackups(to directory: String?) -> Bool {
+    if let chosen = options.backups { return chosen != "none" }
+    // A node that has lost its disk keeps its choice.
+    if record != nil, configuration.original != nil, !options.isReset { return false }
+    // A second node on a machine must not share the installed node's directory.
+    return directory != InstalledNode.backups || configuration.isStandard
+  }
+
   private func inherited(
     from cluster: KeyValueClient, _ status: ClusterStatus, isVoter: Bool
   ) async throws -> NodeConfigFileEditor.SettingValues {
@@ -339,6 +348,9 @@ extension MachineSetup {
       if let vip = status.vip.flatMap({ Endpoint($0.address) }), !vip.isLocal {
         shared = ["vip.mode": "interface", "vip.address": vip.host]
       }
+    }
+    if !inheritsBackups(to: shared[ConfigurationKey.backupTo.rawValue]) {
+      shared = shared.filter { !$0.key.hasPrefix("backup.") }
     }
     return try configuration.inherited(
       from: shared, forHost: client.host, needsVIP: isVoter && !hasOwnVIP)

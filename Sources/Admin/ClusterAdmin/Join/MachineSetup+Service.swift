@@ -1,9 +1,11 @@
 package import AdminSupport
+package import ClientProtocol
 internal import ClusterBootstrap
 internal import Glibc
 internal import NetworkTypes
 package import NodeConfig
 internal import PosixStorage
+internal import RaftTypes
 internal import SystemPackage
 
 extension MachineSetup {
@@ -11,9 +13,11 @@ extension MachineSetup {
   /// - Parameters:
   ///   - inherited: settings of the cluster, which the operator's options override.
   ///   - secret: the files to copy to the directory `cluster.secret`.
+  ///   - joined: the status of the cluster that this machine joins.
   package func start(
     _ id: UInt64, inherited: [(key: ConfigurationKey, value: String)] = [],
-    secret: [(name: String, text: String)] = [], isNewCluster: Bool = false
+    secret: [(name: String, text: String)] = [], isNewCluster: Bool = false,
+    joining joined: ClusterStatus? = nil
   ) async throws(CommandFailure) {
     if isNewCluster || existing != nil && configuration.original != nil {
       await warnOfVIPConflicts()
@@ -34,21 +38,29 @@ extension MachineSetup {
     for path in directories { try prepare(path) }
     if isNew { transaction.report(.create, "node \(id) in \(data)") }
     if isNew, !isNewCluster, !hasFounders { transaction.recordNewNode(in: data) }
-    if isNewCluster, let backups = revised[.backupTo], Self.isEmpty(backups) {
+    if isNew, let joined { try CopyMark.set(joined.isCopy, in: data) }
+    // A purge of the package keeps the default backups.
+    let isFresh = isNewCluster && !options.isRestore && revised[.backupTo] == InstalledNode.backups
+    if let backups = revised[.backupTo], options.isReset || isFresh, existing == nil {
+      try moveBackupsAside(in: backups, except: joined?.cluster)
+    }
+    if let backups = revised[.backupTo], isNewCluster, Self.isEmpty(backups) {
       // On rollback, delete this cluster's backups, so that they are not mistaken for those of the
       // next cluster created here.
       transaction.onUndo { try DirectoryRemoval.empty(backups) { $0 != "lost+found" } }
     }
+    if try permitFounding(in: data, with: revised) { restarts = true }
     for (name, text) in secret {
       let isChanged = try transaction.write(text, to: "\(secretDirectory)/\(name)", isSecret: true)
       // Only a node without data takes its certificates from the secret.
       restarts = restarts || isChanged && existing == nil
     }
     try configuration.write(revised, in: transaction)
+    try writeRecord(of: revised)
     guard let plan else {
       guard !transaction.isDryRun else { return }
       return monitor.warn(
-        "systemd is not running: \(existing != nil && restarts ? "restart" : "start") the node "
+        "systemd is not running: \(!isNew && restarts ? "restart" : "start") the node "
           + "manually with: kvnode --config \(configuration.path)")
     }
     try await SystemdController.allow(directories, in: transaction)
@@ -65,6 +77,14 @@ extension MachineSetup {
     transaction.isCommitted = true
     throw CommandFailure(
       "the node has restarted, but has not recovered: \(obstacle); see kvctl status")
+  }
+
+  private func writeRecord(of file: ConfigurationFile) throws(CommandFailure) {
+    guard let new = MembershipRecord(of: file), new != record else { return }
+    let path = MembershipRecord.path(beside: configuration.path)
+    try transaction.write(new.text, to: path)
+    // The node's user must be able to read it, whatever the umask.
+    if !transaction.isDryRun { chmod(path, 0o644) }
   }
 
   /// A failure is not `.negative`, which is the exit status of a dry run with changes.

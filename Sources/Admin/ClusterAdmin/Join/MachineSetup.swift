@@ -17,6 +17,8 @@ package struct MachineSetup {
     package var data = "/var/lib/quoin"
     /// An IP address or "none". If nil, the cluster's or the existing setting is used.
     package var vip: String?
+    /// A directory or "none". If nil, a new cluster gets the default, and other nodes keep their
+    /// own or the cluster's setting.
     package var backups: String?
     package var isWitness = false
     /// The networks in which service addresses (floating IPs) are allowed, as a comma-separated
@@ -38,6 +40,8 @@ package struct MachineSetup {
     /// The ID of a node that finds or founds its cluster by itself.
     package var founderID: UInt64?
     package var isRestore = false
+    package var isJoin = false
+    package var isReset = false
     /// How long a running node waits for its turn to restart, and whether it risks an outage.
     package var turnWait = Duration.seconds(600)
     package var isForced = false
@@ -49,6 +53,12 @@ package struct MachineSetup {
   package let directory: String
   /// The node whose data is already in `directory`, if any.
   package let existing: LocalNode?
+  /// What an earlier setup has recorded, if this machine has been a node.
+  let record: MembershipRecord?
+  /// Has the certificates of this machine's waiting node, if any. With them, a probe tells the
+  /// other waiting nodes from members.
+  package let probingDialer = Dialer()
+  private(set) var hasReplacedFounder = false
   let client: HostPort
   let peer: HostPort
   let configuration: NodeConfigFileEditor
@@ -73,7 +83,9 @@ package struct MachineSetup {
     (self.client, self.peer, self.monitor) = (client, peer, monitor)
     (self.dialer, self.transaction, self.options) = (dialer, transaction, options)
     directory = try Self.checked(directory: options.data, "--data")
-    configuration = try NodeConfigFileEditor(at: options.configuration)
+    configuration = try NodeConfigFileEditor(
+      at: options.configuration, withoutBackups: options.backups == "none")
+    record = try MembershipRecord.read(beside: options.configuration)
     isWitness = try configuration.isWitness(with: options)
     hasOwnVIP = options.vip != nil || isWitness
     hosting = ServiceAddressHostSetup(
@@ -84,7 +96,16 @@ package struct MachineSetup {
     try AdvertisedAddress.check(client.host)
     var chosen = try NodeConfigFileEditor.virtualAddress(
       options.vip ?? "none", forHost: client.host)
-    if let backups = options.backups {
+    if !transaction.isDryRun { try ClusterCreation.finishInterrupted(directory) }
+    await Self.awaitFormatting(in: directory)
+    existing = try LocalNode.all(in: directory).first
+    let isFirst = existing == nil && (record == nil || options.isReset || options.isRestore)
+    let hasDefault =
+      isFirst && !options.isJoin && configuration.isStandard
+      && configuration.original?[.backupTo] == nil
+    if let backups = options.backups ?? (hasDefault ? InstalledNode.backups : nil),
+      backups != "none"
+    {
       chosen.append((.backupTo, try Self.checked(directory: backups, "--backup")))
     }
     if isWitness {
@@ -104,21 +125,23 @@ package struct MachineSetup {
           + "\(options.configuration) and repeat the command")
     }
     try await hosting.check(configuration, with: chosen)
-    if !transaction.isDryRun { try ClusterCreation.finishInterrupted(directory) }
-    await Self.awaitFormatting(in: directory)
-    existing = try LocalNode.all(in: directory).first
     _ = try configuration.revised(with: file(1).values + chosen)
-    if try await !replacesWaitingFounder() { try await checkMachine() }
+    if let record, existing == nil { try? probingDialer.encrypt(asStartingNodeIn: record.data) }
+    hasReplacedFounder = try await replacesWaitingFounder()
+    if !options.isJoin { try checkConsentToFound() }
+    if !hasReplacedFounder { try await checkMachine() }
   }
 
   var hasFounders: Bool { options.founderID != nil }
 
   /// The node that a configuration file describes, if it has data.
-  package static func configuredNode(in configuration: String) throws(CommandFailure)
-    -> BasicNodeConfiguration?
+  /// - Parameter orHadData: whether a node counts that was set up, but lacks its data now.
+  package static func configuredNode(in configuration: String, orHadData: Bool)
+    throws(CommandFailure) -> BasicNodeConfiguration?
   {
     let file = try NodeConfigFileEditor(at: configuration).original
       .flatMap(BasicNodeConfiguration.init)
+    if orHadData, try MembershipRecord.read(beside: configuration) != nil { return file }
     return file?.data.map { access($0 + "/identity", F_OK) == 0 } == true ? file : nil
   }
 
@@ -158,7 +181,8 @@ package struct MachineSetup {
     }
     guard let existing else {
       // A founder that waits for the others already has files.
-      if !hasFounders || configured?.data == nil {
+      let permit = MembershipRecord.permit(in: "\(directory)/n\(options.founderID ?? 0)")
+      if !hasFounders || configured?.data == nil && access(permit, F_OK) != 0 {
         try ClusterCreation(directory: directory, nodes: [file(1)]).checkIsFree()
       }
       // Skip the port check if a node from an earlier setup attempt is still running: setup will
@@ -185,41 +209,29 @@ package struct MachineSetup {
     BasicNodeConfiguration(id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
   }
 
-  /// Throws if a Quoin node responds at the VIP that a new cluster on this machine would have.
-  /// - Parameters:
-  ///   - isRestore: whether the new cluster is restored from a backup.
-  ///   - onlyWarns: whether the operator has chosen to restore beside running nodes.
-  package func requireVIPHasNoCluster(isRestore: Bool, onlyWarns: Bool) async throws(CommandFailure)
-  {
-    let vips = try configuration.revised(with: file(1).values + chosen).vipEndpoints
-    guard !vips.isEmpty else { return }
-    monitor.update(share: nil, "checking that no other cluster has the VIP")
-    let found = await VIPOccupant.find(
-      at: VIPOccupant.candidates(at: vips, clientPort: client.port))
-    monitor.clear()
-    guard let found else { return }
-    guard !onlyWarns else { return monitor.warn(found.problem) }
-    throw CommandFailure(
-      "\(found.problem). To join that cluster, \(found.joinAdvice(client: client, peer: peer)). "
-        + "To \(isRestore ? "restore" : "create") a separate one, choose another VIP, or stop "
-        + "that cluster first; nothing was changed")
-  }
-
   /// Creates a cluster with this machine as node 1, and starts it.
   /// - Parameters:
   ///   - ca: nil for a cluster without TLS and authentication.
   ///   - restorer: provides the initial state, including users.
+  ///   - isCopy: whether another cluster may have the same addresses.
   package func createCluster(
-    with ca: CertificateAuthority?, from restorer: SnapshotRestorer? = nil
+    with ca: CertificateAuthority?, from restorer: SnapshotRestorer?, isCopy: Bool
   ) async throws(CommandFailure) {
+    try await stopWaitingNode()
     try prepare(directory)
-    let creation = ClusterCreation(
+    var creation = ClusterCreation(
       directory: directory, nodes: [file(1)], ca: ca,
       authentication: ca == nil ? .disabled : .generatedPassword)
+    creation.isCopy = isCopy
     // Create the data directory before writing the configuration. A node that starts with a
     // configuration but no data would wait to join an existing cluster.
     let data = "\(directory)/n1"
     transaction.recordDirectory(data)
+    // A node that waited here has left certificates, which would turn TLS on.
+    if ca == nil, record != nil {
+      try creation.checkIsFree()
+      try NodeSetupUndoLog.emptyNode(data)
+    }
     if let restorer { try restorer.run(creation) } else { try creation.run() }
     // Register the rollback action only after the cluster has been created. Creation may fail
     // because another process has created a cluster in this directory, and a rollback must not

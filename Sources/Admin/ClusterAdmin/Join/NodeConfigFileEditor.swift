@@ -15,7 +15,7 @@ struct NodeConfigFileEditor {
   private let base: ConfigurationFile
 
   private static let template = """
-    # This node's settings: see /usr/share/doc/quoin/reference/CONFIGURATION.md.
+    \(MembershipRecord.configurationHeader)
     # After a change, run: systemctl restart quoin-kvnode
     node:
       id: 1
@@ -29,13 +29,23 @@ struct NodeConfigFileEditor {
 
     """
 
-  init(at path: String) throws(CommandFailure) {
+  init(at path: String, withoutBackups: Bool = false) throws(CommandFailure) {
     self.path = path
     original = access(path, F_OK) == 0 ? try LocalCluster.configuration(at: path) : nil
-    do { base = try original ?? ConfigurationFile(text: Self.template, path: path) } catch {
+    let file: ConfigurationFile
+    do { file = try original ?? ConfigurationFile(text: Self.template, path: path) } catch {
       throw CommandFailure("\(error)")
     }
+    guard let base = withoutBackups ? file.removing(section: "backup") : file else {
+      throw CommandFailure(
+        "cannot remove the backup section from \(path); edit the file manually; nothing was "
+          + "changed", status: .usage)
+    }
+    self.base = base
   }
+
+  /// Whether this is the file that the systemd unit reads.
+  var isStandard: Bool { (try? Paths.absolute(path)) == InstalledNode.configuration }
 
   /// Whether the node is a witness, by `options` or by an earlier setup. Throws if it would also
   /// have settings with which a witness does not start.
@@ -72,7 +82,8 @@ struct NodeConfigFileEditor {
   func write(_ file: ConfigurationFile, in transaction: NodeSetupUndoLog) throws(CommandFailure) {
     try transaction.write(file.text, to: path)
     for key in ConfigurationKey.allCases where original != nil && file[key] != original?[key] {
-      transaction.report(.set, "\(key.rawValue) to \(file[key] ?? "")")
+      transaction.report(
+        file[key] == nil ? .remove : .set, key.rawValue + (file[key].map { " to \($0)" } ?? ""))
     }
     // Make a new configuration file readable by the user that kvnode runs as, regardless of the
     // umask.

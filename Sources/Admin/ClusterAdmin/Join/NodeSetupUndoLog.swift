@@ -95,7 +95,7 @@ package final class NodeSetupUndoLog {
     guard (try? TextFileReader.contents(of: path)) != text else { return false }
     report(.write, path)
     guard !isDryRun else { return true }
-    let directory = FilePath(path).removingLastComponent().string
+    let directory = try Paths.absolute(path + "/..")
     recordDirectory(directory)
     do { try DurableFile.makeDirectory(directory, mode: 0o755) } catch {
       throw CommandFailure(error.description)

@@ -7,6 +7,8 @@ internal import SystemPackage
 /// The node that `kvctl setup` has configured on this machine.
 package enum InstalledNode {
   package static let configuration = "/etc/quoin/node.yaml"
+  /// Where a new cluster makes its backups by default. The systemd unit may write there.
+  static let backups = "/var/backups/quoin"
 
   static var isPackaged: Bool { access("/etc/quoin", F_OK) == 0 }
 

@@ -9,7 +9,7 @@ package enum SystemdController {
   /// The Unix user that kvnode's systemd unit runs as.
   static let user = "quoin"
   /// The directories that kvnode's systemd unit may write to without a drop-in file.
-  private static let usualDirectories = ["/var/lib/quoin", "/var/backups/quoin"]
+  private static let usualDirectories = ["/var/lib/quoin", InstalledNode.backups]
   static let dropIn = "/etc/systemd/system/\(unit).d/50-directories.conf"
 
   /// Whether systemd is running, by the same test as sd_booted(3).

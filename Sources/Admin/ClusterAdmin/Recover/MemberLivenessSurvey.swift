@@ -43,18 +43,21 @@ package struct MemberLivenessSurvey: Sendable {
   ///   - matches: Whether a node with the given cluster ID counts as a member.
   ///   - advice: Text for the error if a member is running. If nil, a running member only causes a
   ///     warning.
+  /// - Returns: Whether a member may be running.
+  @discardableResult
   package func requireStopped(
     in matches: (ClusterID) -> Bool, advice: String?, monitor: any ProgressMonitor
-  ) throws(CommandFailure) {
+  ) throws(CommandFailure) -> Bool {
     let running = running(in: matches)
     if let advice, !running.isEmpty {
       throw CommandFailure("\(running.message); \(advice); nothing was changed")
     }
     for probe in probes { monitor.warn("\(probe)") }
-    guard !running.isEmpty else { return }
+    guard !running.isEmpty else { return false }
     monitor.warn(
       "the original cluster may still be running; stop it, or keep its clients away from the new "
         + "one, because both would accept writes")
+    return true
   }
 }
 

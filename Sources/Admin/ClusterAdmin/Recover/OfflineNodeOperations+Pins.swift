@@ -1,6 +1,7 @@
 internal import AdminSupport
 internal import ClientProtocol
 internal import Determinism
+internal import Epochs
 internal import KeyValueClient
 internal import KeyValueStore
 internal import NetworkTypes

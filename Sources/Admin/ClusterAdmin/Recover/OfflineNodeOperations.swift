@@ -1,5 +1,6 @@
 package import AdminSupport
 internal import ClusterBootstrap
+internal import Epochs
 internal import KeyValueClient
 package import PosixStorage
 internal import RaftTypes
@@ -46,16 +47,19 @@ package enum OfflineNodeOperations {
   package static func relocate(
     _ directories: [String], to list: MemberList, confirmPins: (([String]) throws -> Void)?
   ) throws -> [MemberList.Member] {
-    let moved = MemberAddressOverrides(
-      list.members.map {
-        MemberEndpoints(
-          id: NodeID($0.id), peerAddress: $0.peer.description,
-          clientAddress: $0.client.description)
-      })
+    let moved = MemberAddressOverrides(list.endpoints)
     // Validate all directories before writing to any.
     let locks = try directories.map(lock)
     defer { withExtendedLifetime(locks) {} }
     let nodes = try directories.map { try Self.node(of: $0, in: list) }
+    for directory in directories {
+      do throws(LogError) {
+        _ = try LogContents(PosixFileSystem(root: directory, access: .readOnly))
+      } catch {
+        guard NewerFormatError(error) != nil else { continue }
+        throw CommandFailure("\(directory): \(error); nothing was changed")
+      }
+    }
     if let confirmPins {
       let pins = Set(directories.flatMap { pinsAtRisk(in: $0, movingTo: list) })
       if !pins.isEmpty { try confirmPins(pins.sorted()) }

@@ -1,5 +1,6 @@
 package import AdminSupport
 internal import ClientProtocol
+internal import Epochs
 package import KeyValueClient
 internal import NIOCore
 internal import PosixStorage

@@ -1,17 +1,18 @@
 internal import Determinism
+package import Epochs
 internal import KeyValueClient
 internal import NetworkTypes
-package import NodeConfig
+internal import NodeConfig
 package import RaftTypes
 
 // Nodes with intact disks can still fail to reach each other, if their addresses no longer match
 // the membership.
 extension RecoveryPlan {
   /// The nodes whose configured peer address differs from the one in the membership.
-  package var moved: [(member: Member, listens: BasicNodeConfiguration)] {
+  package var moved: [(member: Member, listens: MemberEndpoints)] {
     copies.compactMap { copy in
-      guard let member = membership.members[copy.node], let file = copy.configuration,
-        Self.isElsewhere(file.peer, than: member.peerAddress)
+      guard let member = membership.members[copy.node], let file = copy.configured,
+        let peer = HostPort(file.peerAddress), Self.isElsewhere(peer, than: member.peerAddress)
       else { return nil }
       return (member, file)
     }
@@ -33,10 +34,10 @@ extension RecoveryPlan {
   /// available keep their old ones.
   package var addressCommand: String {
     let list = membership.members.values.map { member in
-      let file = copies.first { $0.node == member.id }?.configuration
+      let file = copies.first { $0.node == member.id }?.configured
       let isMoved = moved.contains { $0.member.id == member.id }
-      let peer = isMoved ? file?.peer.description : nil
-      let client = isMoved ? file?.client.description : nil
+      let peer = isMoved ? file?.peerAddress : nil
+      let client = isMoved ? file?.clientAddress : nil
       return "\(member.id.number)=\(peer ?? member.peerAddress)/\(client ?? member.clientAddress)"
     }
     return "kvctl recover address \(copies.map(\.directory).joined(separator: " ")) --members "

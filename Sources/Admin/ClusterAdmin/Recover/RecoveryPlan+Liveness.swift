@@ -1,5 +1,6 @@
 package import AdminSupport
 internal import Determinism
+package import Epochs
 internal import PosixStorage
 internal import RaftTypes
 internal import WriteAheadLog
@@ -23,16 +24,17 @@ extension RecoveryPlan {
   /// Throws if a member may still be running. Locking the data directories is not enough: a
   /// directory may be a copy, and a member believed lost may still be serving.
   /// - Parameter ignoresRunning: If true, a running member only causes a warning.
+  /// - Returns: Whether a member may be running.
   package func requireStoppedMembers(
     ignoresRunning: Bool, monitor: any ProgressMonitor, dialer: Dialer
-  ) async throws(CommandFailure) {
+  ) async throws(CommandFailure) -> Bool {
     // Load the nodes' certificates if possible. Without them, a TLS node cannot be identified, but
     // the probe still counts it as running.
     for copy in copies { try? dialer.encrypt(asStartingNodeIn: copy.directory) }
     let advice =
       "recovering beside a running member would split the cluster: stop every node and pass its "
       + "data directory too, or pass --ignore-running if that is not a member"
-    try await survey(dialer: dialer).requireStopped(
+    return try await survey(dialer: dialer).requireStopped(
       in: { $0 == cluster }, advice: ignoresRunning ? nil : advice, monitor: monitor)
   }
 }

@@ -1,6 +1,7 @@
 package import AdminSupport
 package import KeyValueClient
 internal import NodeConfig
+package import RaftTypes
 
 /// The members of a cluster on the command line: `1=10.0.0.1:7380/10.0.0.1:7379,2=…`.
 package struct MemberList: Equatable {
@@ -51,6 +52,13 @@ package struct MemberList: Equatable {
       BasicNodeConfiguration(
         id: $0.id, client: $0.client.hostPort, peer: $0.peer.hostPort,
         virtualAddress: virtualAddress?.hostPort, users: users)
+    }
+  }
+
+  package var endpoints: [MemberEndpoints] {
+    members.map {
+      MemberEndpoints(
+        id: NodeID($0.id), peerAddress: $0.peer.description, clientAddress: $0.client.description)
     }
   }
 

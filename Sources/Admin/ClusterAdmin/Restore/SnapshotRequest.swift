@@ -77,6 +77,7 @@ package enum SnapshotRequest: Equatable {
     guard !failing.isEmpty, !leader.canStore || voters.count(where: \.canStore) * 2 <= voters.count
     else { return nil }
     let disks = failing.map { node in
+      if node.has(.filesLost) { return "node \(node.id.number) has lost files" }
       let isFull = node.has(.diskFull)
       return "the disk of node \(node.id.number) " + (isFull ? "is full" : "does not respond")
     }

@@ -1,6 +1,7 @@
 package import AdminSupport
 internal import Certificates
 package import ClusterBootstrap
+package import Epochs
 package import KeyValueClient
 package import KeyValueStore
 internal import NodeConfig
@@ -10,35 +11,35 @@ internal import WriteAheadLog
 
 /// Creates data directories from a snapshot.
 package struct SnapshotRestorer {
-  package let plan: RestorePlan
+  private let epoch: NewEpoch
+
   /// The initial state of the restored nodes.
-  package let state: Store
-  private let descriptor: SnapshotDescriptor
+  package var state: Store { epoch.state }
+
+  /// Whether the directories that `make` and `makeAll` create get a `CopyMark`.
+  package var isCopy = false
 
   /// Reads the snapshot, and checks it.
   package init(_ source: SnapshotSource, _ plan: RestorePlan, _ id: RestoreID)
     throws(CommandFailure)
   {
     do throws(LogError) {
-      self.init(try source.load(), plan, id)
+      epoch = NewEpoch(restoring: try source.load(), plan, id)
     } catch {
       throw SnapshotSource.failure(error, source.path)
     }
   }
 
-  private init(_ store: Store, _ plan: RestorePlan, _ id: RestoreID) {
-    var state = store
-    state.resume(at: id.second)
-    state.markPinsRestored()
-    (self.plan, self.state, descriptor) = (plan, state, plan.descriptor(of: state.stateHash))
-  }
-
   /// Prepares to restore a single-node cluster from a backup directory or a snapshot file.
-  package init(_ source: BackedUpState, peer: Endpoint, client: Endpoint) throws(CommandFailure) {
+  package init(_ source: BackedUpState, peer: Endpoint, client: Endpoint, asNewCluster: Bool)
+    throws(CommandFailure)
+  {
     let id = try RestoreID.validOrNew(nil)
     let members = try MemberList("1=\(peer)/\(client)")
-    let plan = try RestorePlan(source.descriptor, members, id, as: .later(epoch: source.nextEpoch))
-    self.init(source.store, plan, id)
+    let number = NewEpoch.number(after: source.descriptor.cluster, at: .now)
+    let plan = try RestorePlan(
+      source.descriptor, members.endpoints, id, as: asNewCluster ? .new : .later(epoch: number))
+    epoch = NewEpoch(restoring: source.store, plan, id)
   }
 
   /// Formats `directory` as the data directory of `node`. Throws without changes if it is not
@@ -59,6 +60,7 @@ package struct SnapshotRestorer {
     }
     defer { withExtendedLifetime(lock) {} }
     try format(files, directory, node) { () throws(CommandFailure) in
+      try CopyMark.set(isCopy, in: directory)
       guard let ca = security.ca else { return }
       try CertificateDirectory(in: directory).provision(with: ca, for: file, since: 0)
     }
@@ -72,11 +74,13 @@ package struct SnapshotRestorer {
     let absolute = try Paths.absolute(directory)
     let nodes = list.files(virtualAddress: virtualAddress, users: security.users)
     try ClusterCreation.finishInterrupted(absolute)
-    try run(ClusterCreation(directory: absolute, nodes: nodes, ca: security.ca))
+    var creation = ClusterCreation(directory: absolute, nodes: nodes, ca: security.ca)
+    creation.isCopy = isCopy
+    try run(creation)
   }
 
   func run(_ creation: ClusterCreation) throws(CommandFailure) {
-    try creation.run(epoch: plan.descriptor.cluster.epoch) {
+    try creation.run(epoch: epoch.descriptor.cluster.epoch) {
       (file, staging) throws(CommandFailure) in
       try format(staging, "\(creation.directory)/n\(file.id)", file.id)
     }
@@ -86,12 +90,9 @@ package struct SnapshotRestorer {
     _ files: some FileSystem, _ directory: String, _ node: UInt64,
     beforeCommit: () throws(CommandFailure) -> Void = {}
   ) throws(CommandFailure) {
-    guard let identity = plan.disk(of: node) else {
-      preconditionFailure("SnapshotRestorer: node \(node) is not among the members")
-    }
     var failure: CommandFailure?
     do throws(LogError) {
-      try state.format(files, identity, descriptor) { () throws(LogError) in
+      try epoch.format(files, as: NodeID(node)) { () throws(LogError) in
         do throws(CommandFailure) { try beforeCommit() } catch { failure = error }
         // Any error abandons the format; `failure` is the one reported.
         if failure != nil { throw .alreadyFormatted(found: []) }
@@ -107,5 +108,14 @@ package struct SnapshotRestorer {
         throw CommandFailure("cannot create \(directory): \(error); repeat the command")
       }
     }
+  }
+}
+
+extension RestoreID {
+  /// Parses `text`, or generates a new ID if it is nil, by this machine's clock.
+  package static func validOrNew(_ text: String?) throws(CommandFailure) -> RestoreID {
+    try validOrNew(
+      text, at: UInt32(clamping: LogTime.now.milliseconds / 1000), nonce: .random(in: .min ... .max)
+    )
   }
 }

@@ -157,14 +157,15 @@ package struct StagedSnapshotFile {
   private static func failure(
     _ error: any Error, _ path: String, _ destination: OutputDestination
   ) -> CommandFailure {
-    let cause: Errno? =
+    let cause =
       switch (error as? FileSystemError).map(LogError.file) ?? error as? LogError {
-      case .diskFull, .file(.noSpace): .noSpace
-      case .file(.notFound): .noSuchFileOrDirectory
-      case .file(.io(_, _, let code)): Errno(rawValue: code)
-      case _: nil
+      case .diskFull, .file(.noSpace): Errno.noSpace.description
+      case .file(.exhausted(let shortage, _)): "\(shortage); \(shortage.remedy)"
+      case .file(.notFound): Errno.noSuchFileOrDirectory.description
+      case .file(.io(_, _, let code)): Errno(rawValue: code).description
+      case _: "\(error)"
       }
     let hint = destination.path == nil ? "; set TMPDIR to a directory with enough free space" : ""
-    return CommandFailure("cannot write \(path): \(cause?.description ?? "\(error)")\(hint)")
+    return CommandFailure("cannot write \(path): \(cause)\(hint)")
   }
 }

@@ -2,6 +2,7 @@ package import AdminSupport
 internal import Certificates
 internal import ClientProtocol
 internal import Determinism
+package import Epochs
 internal import FoundationEssentials
 internal import KeyValueClient
 internal import KeyValueStore

@@ -1,5 +1,6 @@
 internal import ClientProtocol
 package import KeyValueClient
+internal import NIOCore
 package import RaftTypes
 
 // Advertised addresses are valid only in the nodes' own network. From another machine,
@@ -12,13 +13,32 @@ extension MergedClusterStatus {
   package func endpoint(of id: NodeID, within timeout: Duration, dialer: Dialer) async -> Endpoint?
   {
     if let node = status.nodes.first(where: { $0.id == id }),
-      let advertised = Endpoint(node.clientAddress)?.secured(as: queried[0].endpoint)
+      let advertised = Endpoint(node.clientAddress)?.secured(as: queried[0].endpoint),
+      let response = await identify(advertised, within: timeout, dialer: dialer),
+      isSame(response, node)
     {
-      let client = dialer.client(advertised, within: timeout)
-      defer { client.close() }
-      if let response = try? await client.node(), isSame(response, node) { return advertised }
+      return advertised
     }
     return queried.first { $0.node == id }?.endpoint
+  }
+
+  /// A node that has not seen the password must hash it first, which is slow on a busy host. So one
+  /// that responds without credentials gets a second, longer attempt.
+  private func identify(_ endpoint: Endpoint, within timeout: Duration, dialer: Dialer) async
+    -> NodeInfoResponse?
+  {
+    let client = dialer.client(endpoint, within: timeout)
+    let patient = dialer.client(endpoint, within: timeout * 3)
+    defer { for client in [client, patient] { client.close() } }
+    let cluster = client.identifyCluster()
+    do {
+      return try await client.node()
+    } catch {
+      guard [.timeout, .overloaded].contains(error.code),
+        (try? await cluster.get()) == status.cluster
+      else { return nil }
+      return try? await patient.node()
+    }
   }
 
   /// Returns the nodes' reachable endpoints: the leader's first or, without a leader, that of the

@@ -88,13 +88,18 @@ extension MergedClusterStatus {
       for case .failure(let error) in results where error.isSuperseded {
         throw CommandFailure(error.message, status: .unavailable, cause: error.cause)
       }
+      var leaderless: Endpoint?
       for (endpoint, result) in zip(endpoints, results) {
         guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
           let reason = await dialer.client(endpoint, within: timeout).reasonForNoLeader()
         else { continue }
-        guard !ReleasedRemarks.isRejection(reason) else {
+        if ReleasedRemarks.isRejection(reason) || reason.contains(ReleasedRemarks.corruptLogPrefix)
+        {
           throw CommandFailure("no quorum at \(endpoint): \(reason)", status: .unavailable)
         }
+        leaderless = leaderless ?? endpoint
+      }
+      if let endpoint = leaderless {
         throw CommandFailure(
           "no quorum: the node at \(endpoint) is running, but has no leader. A majority of the "
             + "voters must run and reach each other; see kvctl recover if their disks are lost",

@@ -1,6 +1,7 @@
 package import AdminSupport
 package import Backups
 internal import Determinism
+internal import Epochs
 internal import FoundationEssentials
 package import KeyValueStore
 package import RaftTypes
@@ -55,44 +56,18 @@ package struct BackedUpState: Sendable {
       + "old nodes' settings: set \(keys) in a node's configuration (see BACKUPS.md)"
   }
 
-  /// The recovery epoch (the cluster's generation after a disaster recovery) for the restored
-  /// cluster. It is based on the current time in milliseconds, so that it also exceeds any epoch
-  /// that was started after the backup was made.
-  package var nextEpoch: UInt64 {
-    max(descriptor.cluster.epoch + 1, UInt64(Date().timeIntervalSince1970 * 1000))
-  }
-
-  /// Initializes the data directory of `node` with this state, starting a new recovery epoch
-  /// (cluster generation). The other initial members have no log and so cannot vote; `node` is the
-  /// only voter until they have caught up.
+  /// Initializes the data directory of the founder `node` with this state, in a new recovery epoch.
   package func format(
     _ files: some FileSystem, as node: Member, among founders: Membership
   ) throws(LogError) {
-    let members = founders.members.map { ($0.0, $0.1.with($0.0 == node.id ? .none : .promotion)) }
-    let membership = Membership(members: SortedMap(members), voters: [node.id])
-    var state = store
-    state.markPinsRestored()
-    state.resume(at: UInt32(clamping: Int(Date().timeIntervalSince1970)))
-    let cluster = ClusterID(descriptor.cluster.number, epoch: nextEpoch)
-    try state.format(
-      files, DiskIdentity(cluster: cluster, node: node.id, incarnation: node.incarnation),
-      SnapshotDescriptor(
-        position: descriptor.position, logTime: descriptor.logTime, membership: membership,
-        cluster: cluster, stateHash: state.stateHash))
+    try NewEpoch(restoring: store, descriptor, on: node.id, among: founders, at: .now)
+      .format(files, as: node.id)
   }
 }
 
-extension Store {
-  /// Initializes a data directory and writes this state as its first snapshot.
-  /// - Parameter beforeCommit: runs while no node could start from the directory yet.
-  package func format(
-    _ files: some FileSystem, _ identity: DiskIdentity, _ descriptor: SnapshotDescriptor,
-    _ options: LogOptions = LogOptions(), beforeCommit: () throws(LogError) -> Void = {}
-  ) throws(LogError) {
-    try WriteAheadLog.format(files, identity, from: descriptor, options) {
-      writer throws(LogError) in
-      for chunk in SnapshotEncoder(view()) { try writer.append(chunk[...]) }
-      try beforeCommit()
-    }
+extension LogTime {
+  /// The time on this machine's wall clock.
+  package static var now: LogTime {
+    LogTime(milliseconds: UInt64(max(0, Date().timeIntervalSince1970) * 1000))
   }
 }

@@ -1,10 +1,11 @@
 package import AdminSupport
 internal import Backups
 internal import BinaryCodec
+internal import Epochs
 package import KeyValueStore
 package import PosixStorage
 package import RaftTypes
-package import Replica
+internal import Replica
 internal import SystemPackage
 package import WriteAheadLog
 
@@ -82,7 +83,7 @@ package struct SnapshotSource {
       do throws(SnapshotError) {
         try decoder.consume(chunk[...])
       } catch {
-        throw damaged(SnapshotLoader.LoadError.content(error).message)
+        throw unusable(.content(error))
       }
       read += UInt64(chunk.count)
       monitor.update(share: nil, "read \(NumberFormat.bytes(read)) of snapshot data")
@@ -90,14 +91,15 @@ package struct SnapshotSource {
     do throws(SnapshotError) {
       return try decoder.finish(stateHash: descriptor.stateHash)
     } catch {
-      throw damaged(SnapshotLoader.LoadError.content(error).message)
+      throw unusable(.content(error))
     }
   }
 
-  private func damaged(_ reason: String) -> LogError {
-    .damaged(
+  private func unusable(_ error: SnapshotLoader.LoadError) -> LogError {
+    if let newer = error.newerFormat { return .damaged(newer.report(path: name)) }
+    return .damaged(
       CorruptionReport(
-        path: name, offset: 0, finding: reason, remedy: "use another copy of the snapshot"))
+        path: name, offset: 0, finding: error.message, remedy: "use another copy of the snapshot"))
   }
 
   /// Converts an error reading the snapshot at `path` into a user-facing failure.
@@ -105,6 +107,8 @@ package struct SnapshotSource {
     switch error {
     case .damaged(let damage) where damage.finding == "no snapshot begins here":
       CommandFailure("\(path) is not a snapshot file", status: .usage)
+    case .damaged(let damage) where damage.isNewerFormat:
+      CommandFailure("\(path): \(damage.finding); \(damage.remedy)", status: .usage)
     case .damaged(let damage):
       CommandFailure(
         "\(path) is corrupt at byte \(damage.offset): \(damage.finding); use another copy of "
@@ -117,19 +121,6 @@ package struct SnapshotSource {
     case .file(.notFound): CommandFailure("\(path) does not exist", status: .usage)
     case .file, .poisoned, .diskFull, .foreign, .alreadyFormatted:
       CommandFailure("\(path): \(error)", status: .usage)
-    }
-  }
-}
-
-extension SnapshotLoader.LoadError {
-  /// A user-facing description of the error.
-  package var message: String {
-    switch self {
-    case .file(let error): "\(error)"
-    case .content(.hashMismatch(let expected, let actual)):
-      "its state has the hash \(String(actual, radix: 16)) instead of "
-        + "\(String(expected, radix: 16)), so it is corrupt"
-    case .content(let error): "its content is invalid: \(error)"
     }
   }
 }

@@ -8,7 +8,8 @@ struct ClusterCommand: AsyncParsableCommand {
     commandName: "cluster", abstract: "Run a local cluster; upgrade a cluster or enable TLS.",
     subcommands: [
       ClusterInitCommand.self, ClusterUpCommand.self, Down.self, ClusterUpgradeCommand.self,
-      ClusterSecureCommand.self, ClusterWaitCommand.self, Secret.self,
+      ClusterSecureCommand.self, ClusterWaitCommand.self, ClusterRaiseRevisionCommand.self,
+      Secret.self,
     ])
 
   struct Secret: ParsableCommand {

@@ -1,6 +1,8 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import ClusterBootstrap
+internal import Epochs
 internal import KeyValueStore
 internal import RaftTypes
 
@@ -112,13 +114,17 @@ struct RecoverCommand: ParsableCommand {
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
         // Check that the members are stopped. This must come after the confirmation prompt, because
         // a member may start while the prompt is waiting.
-        try await plan.requireStoppedMembers(
+        let isCopy = try await plan.requireStoppedMembers(
           ignoresRunning: ignoreRunning, monitor: TerminalProgressMonitor(), dialer: Dialer())
+        if isCopy {
+          for directory in subject.directories { try CopyMark.set(true, in: directory) }
+          Terminal.printError(CopyMark.notice)
+        }
         try executor.run()
         let voters = executor.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
         try printer.line("created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)")
         try printer.line(
-          "revision   new writes continue after revision \(executor.state.revision.number)")
+          "revision   new writes continue after revision \(executor.epoch.state.revision.number)")
       }
       try printer.line(
         """

@@ -22,24 +22,28 @@ struct SetupCommand: AsyncParsableCommand {
 
       On the first machine, it creates the cluster and prints a join command for each other \
       machine. Machines that join inherit the VIP, history retention and backup settings. No \
-      cluster is created if a Quoin node already responds at the VIP.
+      cluster is created if a Quoin node responds at the VIP, or dials this machine.
+
+      A machine founds a cluster once. If its data is missing later, it only rejoins or waits, \
+      unless you pass --restore or --reset.
 
       With --founders and --secret, every machine runs the same command, in any order. It founds \
       the cluster once all founders run, and rejoins it after a reinstallation.
 
       If a running node must restart, it waits for its turn (see kvctl node turn).
 
-      A new cluster has TLS and authentication enabled. If the setup fails or is interrupted, \
+      A new cluster has TLS, authentication and backups. If the setup fails or is interrupted, \
       its changes are undone, unless the cluster may already count this machine as a member. \
       The command is safe to repeat.
 
       Examples:
-        kvctl setup --host 10.0.0.1 --vip 10.0.0.100 --backup /var/backups/quoin
+        kvctl setup --host 10.0.0.1 --vip 10.0.0.100
         kvctl setup --join TOKEN
         kvctl setup --join - <token.txt
         kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret
         kvctl setup --set history.keep=48h --dry-run
         kvctl setup --host 10.0.0.1 --restore /mnt/backups --ca quoin-ca.pem
+        kvctl setup --host 10.0.0.9 --restore /mnt/backups --new-cluster
       """)
 
   @Option(
@@ -60,7 +64,8 @@ struct SetupCommand: AsyncParsableCommand {
   @Flag(
     help: """
       With --join: move this machine's old data aside if it belongs to a removed member or \
-      another cluster, or dates from before the cluster was last recovered.
+      another cluster, or dates from before the cluster was last recovered. Otherwise: let a \
+      machine that has lost its data found an empty cluster, once. Old backups are kept.
       """)
   var reset = false
   @Option(
@@ -91,7 +96,12 @@ struct SetupCommand: AsyncParsableCommand {
   @Option(
     help: "Whether keys under a --backend-prefix may name this host. Default: as before, or off.")
   var localBackends: Switch?
-  @Option(help: ArgumentHelp("Make continuous backups in this directory.", valueName: "dir"))
+  @Option(
+    help: ArgumentHelp(
+      """
+      Directory for continuous backups, or none. Default for a new cluster: /var/backups/quoin, \
+      or none with another --config.
+      """, valueName: "dir"))
   var backup: String?
   @Option(
     help: ArgumentHelp(
@@ -103,7 +113,9 @@ struct SetupCommand: AsyncParsableCommand {
   var at: PointInTime?
   @Option(help: BackupSelector.help, transform: BackupSelector.option)
   var cluster: BackupSelector?
-  @Flag(help: "With --restore: proceed even if an old member's address or the VIP responds.")
+  @Flag(help: "With --restore: make a separate copy, which claims no address, as for a rehearsal.")
+  var newCluster = false
+  @Flag(help: "Proceed even if an old member or the VIP responds, but then claim no address.")
   var ignoreRunning = false
   @Option(
     help: ArgumentHelp("CA file from kvctl ca export. Default: create a CA.", valueName: "file"))
@@ -137,18 +149,19 @@ struct SetupCommand: AsyncParsableCommand {
       ),
       (isHost != false, "--host must be an address or a host name, without a port."),
       (
-        join == nil || !plain && restore == nil && ca == nil,
-        "--plain, --restore and --ca are for a new cluster, not for --join."
+        join == nil || !plain && restore == nil && ca == nil && !ignoreRunning,
+        "--plain, --restore, --ca and --ignore-running are for a new cluster, not for --join."
       ),
-      (!learner && !reset || join != nil, "--learner and --reset need --join."),
+      (!learner || join != nil, "--learner needs --join."),
+      (!reset || restore == nil, "--reset and --restore are mutually exclusive."),
       (!witness || join != nil || founding.isUsed, "--witness needs --join or --founders."),
       (
         !witness || !learner && !balancer && unit.isEmpty && vip ?? networks == nil,
         "--witness cannot be combined with --learner, --vip, --networks, --balancer or --unit."
       ),
       (
-        !founding.isUsed || join == nil && !plain && restore == nil && ca == nil,
-        "--founders cannot be combined with --join, --plain, --restore or --ca."
+        !founding.isUsed || join == nil && !plain && restore == nil && ca == nil && !ignoreRunning,
+        "--founders cannot be combined with --join, --plain, --restore, --ca or --ignore-running."
       ),
       (!dryRun || !reset && restore == nil, "--dry-run does not cover --reset and --restore."),
       (
@@ -159,8 +172,13 @@ struct SetupCommand: AsyncParsableCommand {
       (!allowMounts || !unit.isEmpty, "--allow-mounts needs --unit."),
       (at == nil || restore != nil, "--at needs --restore."),
       (
-        cluster == nil && !ignoreRunning || restore != nil,
-        "--cluster and --ignore-running need --restore."
+        cluster == nil && !newCluster || restore != nil,
+        "--cluster and --new-cluster need --restore."
+      ),
+      (
+        !set.contains { $0.key == .backupTo && $0.value == "none" }
+          && (backup != "none" || !set.contains { $0.key.section == "backup" }),
+        "To make no backups, pass --backup none, and no backup key with --set."
       ),
       (join?.isEmpty != true, "--join is empty; give it a value, or omit it."),
       (Set(set.map(\.key)).count == set.count, "--set names a key twice; keep only one value."),
@@ -172,7 +190,10 @@ struct SetupCommand: AsyncParsableCommand {
   func run() async throws {
     // If this machine is already set up, take the host, ports and data directory from its
     // configuration.
-    if host == nil, let known = try MachineSetup.configuredNode(in: config), let node = known.data {
+    let isCreation = join == nil && !founding.isUsed
+    if host == nil, let known = try MachineSetup.configuredNode(in: config, orHadData: isCreation),
+      let node = known.data
+    {
       var repeated = self
       (repeated.host, repeated.data) = (known.client.host, try Paths.absolute(node + "/.."))
       (repeated.clientPort, repeated.peerPort) = (known.client.port, known.peer.port)
@@ -246,18 +267,24 @@ struct SetupCommand: AsyncParsableCommand {
       return (result, log.changes, setup.existing != nil)
     }
     guard !dryRun else { return try SetupReport.preview(on: id, changes, as: output.format) }
-    var report = SetupReport(node: id, changes: changes, lines: ["this machine is node \(id)"])
+    var report = SetupReport(
+      node: id, changes: changes, lines: ["this machine is node \(id)", try backupSummary()])
     switch result {
     case .member(let joined): return try print(joined)
     case .configured: if wasNode { report = .repeated(on: id, changes: changes) }
     case .waiting(let absent):
       report.absentFounders = absent
-      report.lines = [
+      report.lines[0] =
         "node \(id) runs, and waits for the other founders; run the same command on "
-          + absent.joined(separator: " and ")
-      ]
+        + absent.joined(separator: " and ")
     }
     try report.print(as: output.format)
+  }
+
+  private func backupSummary() throws -> String {
+    try LocalCluster.configuration(at: config)[.backupTo].map {
+      "backups are written to \($0); to copy them off-site, set backup.command"
+    } ?? "no backups are made; to make them, run kvctl setup --backup DIRECTORY"
   }
 
   private func print(_ joined: MachineSetup.JoinResult) throws {
@@ -298,6 +325,7 @@ struct SetupCommand: AsyncParsableCommand {
     )
     (options.turnWait, options.isForced) = (turn.wait.duration, turn.force)
     (options.settings, options.isRestore) = (set.map { ($0.key, $0.value) }, restore != nil)
+    (options.isJoin, options.isReset) = (join != nil, reset)
     if founding.isUsed { options.founderID = try founding.identify(host: host).id }
     if !set.isEmpty { options.nodeProgram = try ProgramLocator.find("kvnode") }
     if balancer || !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
@@ -318,7 +346,8 @@ struct SetupCommand: AsyncParsableCommand {
         let files = existing.data + (password.exists ? " and \(password.file)" : "")
         throw CommandFailure(
           "this machine is already node \(existing.id); nothing was changed. If an earlier run "
-            + "restored the cluster, check it with kvctl status. To discard its data instead, "
+            + "restored the cluster, check it with kvctl status. To rehearse a restore, use a "
+            + "spare machine. To discard this node's data instead, "
             + "stop the service, move \(files) away, and restore again")
       }
       InterruptSignal.watch(includingHangup: true)
@@ -327,10 +356,13 @@ struct SetupCommand: AsyncParsableCommand {
     }
     let client = Endpoint(host: host, port: clientPort)
     let clusterCA = try plain ? nil : ca.map(CertificateAuthority.load) ?? .generate()
-    let restorer = try await makeRestorer(on: host, dialer: dialer)
-    try await setup.requireVIPHasNoCluster(isRestore: restorer != nil, onlyWarns: ignoreRunning)
+    var isCopy = newCluster
+    let restorer = try await makeRestorer(on: host, isCopy: &isCopy, dialer: setup.probingDialer)
+    if !newCluster, try await setup.checkForRunningCluster(onlyWarns: ignoreRunning) {
+      isCopy = true
+    }
     InterruptSignal.watch(includingHangup: true)
-    try await setup.createCluster(with: clusterCA, from: restorer)
+    try await setup.createCluster(with: clusterCA, from: restorer, isCopy: isCopy)
     let directory = CertificateDirectory(in: "\(setup.directory)/n1")
     let entries =
       try plain
@@ -339,6 +371,7 @@ struct SetupCommand: AsyncParsableCommand {
     var lines =
       restorer.map { summary(of: $0.state, directory) }
       ?? ["this machine is node 1 of a new cluster"] + RootPassword(in: setup.directory).hint
+    lines.insert(isCopy ? CopyMark.notice : try backupSummary(), at: 1)
     lines +=
       ["run one of these on each additional machine:"]
       + entries.map { "  kvctl setup --join \($0)" }
@@ -347,7 +380,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
     var report = SetupReport(
       node: 1, changes: transaction.changes, lines: lines, joinTokens: entries)
-    guard let restorer else { return report }
+    guard let restorer, !isCopy else { return report }
     let addresses = restorer.state.services.entries.values.filter { !$0.isLeaving }.map(\.service)
     report.standbyFlags = await setup.missingFlags {
       StandbyRequirements(of: NodeID(1), for: addresses)
@@ -362,19 +395,25 @@ struct SetupCommand: AsyncParsableCommand {
 
   /// Loads the backup given by `--restore`, or returns nil without that option. Throws if the
   /// original cluster may still be running.
-  private func makeRestorer(on host: String, dialer: Dialer) async throws -> SnapshotRestorer? {
+  /// - Parameter isCopy: set if it may be running, and the operator has chosen to go on.
+  private func makeRestorer(on host: String, isCopy: inout Bool, dialer: Dialer) async throws
+    -> SnapshotRestorer?
+  {
     guard let restore else { return nil }
     let source = try await BackedUpState(
       from: restore, at: at?.time, cluster: cluster, monitor: TerminalProgressMonitor())
     let advice =
       "restoring beside a running member would split the cluster: stop the old nodes, or pass "
-      + "--ignore-running if this is a drill or that is not a member"
-    try await MemberLivenessSurvey(probing: source.knownMembers, dialer: dialer).requireStopped(
-      in: { $0.number == source.descriptor.cluster.number }, advice: ignoreRunning ? nil : advice,
-      monitor: TerminalProgressMonitor())
+      + "--new-cluster for a rehearsal, or --ignore-running if that is not a member"
+    if !newCluster {
+      isCopy = try await MemberLivenessSurvey(probing: source.knownMembers, dialer: dialer)
+        .requireStopped(
+          in: { $0.number == source.descriptor.cluster.number },
+          advice: ignoreRunning ? nil : advice, monitor: TerminalProgressMonitor())
+    }
     return try SnapshotRestorer(
       source, peer: Endpoint(host: host, port: peerPort),
-      client: Endpoint(host: host, port: clientPort))
+      client: Endpoint(host: host, port: clientPort), asNewCluster: newCluster)
   }
 
   private func summary(of state: Store, _ directory: CertificateDirectory) -> [String] {

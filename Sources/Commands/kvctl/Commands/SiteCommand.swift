@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import Determinism
+internal import Epochs
 internal import KeyValueClient
 internal import RaftTypes
 

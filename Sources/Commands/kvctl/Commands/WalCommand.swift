@@ -83,6 +83,10 @@ struct WalCommand: ParsableCommand {
       var summary = LogSummary()
       try subject.inspect { summary.count($0) }
       try Printer.print(as: output.format, json: summary.document, summary.lines)
+      guard !summary.hasNewerFormat else {
+        throw CommandFailure(
+          "\(subject.directory) was written by a later release; verify it with that one's kvctl")
+      }
       guard summary.problems.isEmpty else {
         throw CommandFailure(
           "\(subject.directory): \(NumberFormat.counted(summary.problems.count, "problem")) found. "

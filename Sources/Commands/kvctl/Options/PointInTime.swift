@@ -49,7 +49,7 @@ struct PointInTime: CustomStringConvertible, Sendable {
 
   /// Parses an absolute time, in the local time zone unless it ends with `Z` or `UTC`.
   private static func date(_ text: String, now: time_t) -> time_t? {
-    let zone = ["Z", " UTC"].first(where: text.hasSuffix)
+    let zone = ["Z", " UTC", "+0000"].first(where: text.hasSuffix)
     var words = text.dropLast(zone?.count ?? 0).split { $0 == " " || $0 == "T" }
     // A time without a date is today's.
     var (fields, today) = (tm(), now)

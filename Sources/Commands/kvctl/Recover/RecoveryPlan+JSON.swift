@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import Epochs
 internal import JSONText
 internal import KeyValueStore
 internal import RaftTypes

@@ -1,6 +1,7 @@
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import Determinism
+internal import Epochs
 internal import KeyValueStore
 internal import NodeConfig
 internal import RaftTypes
@@ -79,8 +80,8 @@ extension RecoveryPlan {
     moved.map { member, file in
       Terminal.styled(
         """
-        moved      node \(member.id.number) listens at \(file.peer), but the others expect it at \
-        \(member.peerAddress)
+        moved      node \(member.id.number) listens at \(file.peerAddress), but the others expect \
+        it at \(member.peerAddress)
         """, .red)
     }
   }

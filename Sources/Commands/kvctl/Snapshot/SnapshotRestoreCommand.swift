@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import Certificates
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import Epochs
 internal import JSONText
 internal import KeyValueClient
 internal import KeyValueStore
@@ -23,6 +24,9 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
       By default, the restored cluster keeps the original cluster ID but gets a higher recovery \
       epoch (generation number). It therefore rejects nodes that still have the old data. Target \
       directories must be empty or not exist.
+
+      With --new-cluster, or if an original member still runs, the result is a copy. It claims no \
+      service address or VIP until kvctl address enable.
 
       If the snapshot has authentication enabled, the cluster uses TLS, with the CA from --ca or a \
       new one. Otherwise, a cluster on loopback addresses serves only you and root, and members \
@@ -101,14 +105,18 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
     let list = try MemberList(members)
     let id = try RestoreID.validOrNew(restoreId.map { String($0.prefix(RestoreID.length)) })
     let plan = try RestorePlan(
-      source.descriptor, list, id, as: newCluster ? .new : .later(epoch: epoch))
-    let restorer = try SnapshotRestorer(source, plan, id)
+      source.descriptor, list.endpoints, id, as: newCluster ? .new : .later(epoch: epoch))
+    var restorer = try SnapshotRestorer(source, plan, id)
+    let besideOriginal = try await isBesideOriginal(source.descriptor)
+    restorer.isCopy = newCluster || besideOriginal
     let choice: RestoreSecurity.Choice? =
       try ca.map { .ca(try .load(from: $0)) } ?? (plain ? .plain : secure ? .newCA : nil)
     let security = try RestoreSecurity(
       choice, hasAuthentication: restorer.state.asksWhoCalls, list,
-      firstSuffix: restoreId.map { String($0.dropFirst(RestoreID.length)) })
-    let fullID = id.text + security.idSuffix
+      firstSuffix: restoreId.map {
+        String($0.dropFirst(RestoreID.length)).replacing(Self.copySuffix, with: "")
+      })
+    let fullID = id.text + security.idSuffix + (besideOriginal ? Self.copySuffix : "")
     let tls = CertificateDirectory(in: node == nil ? "\(data)/n\(list.members[0].id)" : data)
     var lines: [String] = []
     if let node = node?.number {
@@ -141,31 +149,34 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
         : "TLS        on; clients need https:// and the CA certificate \(tls.caFile)")
     lines.append(
       "revision   new writes continue after revision \(restorer.state.revision.number)")
+    if restorer.isCopy { lines.append("addresses  \(CopyMark.notice)") }
     try output.print(lines) {
       $0.member("directory", data)
       $0.member("cluster", "\(plan.descriptor.cluster)")
       $0.member("restore_id", fullID)
       if security.ca != nil { $0.member("ca_file", tls.caFile) }
       $0.member("revision", restorer.state.revision.number)
+      $0.member("addresses_disabled", restorer.isCopy)
     }
-    // Warn about running members only when restoring the first member. When the others are
-    // restored, the first one may already be running and would be mistaken for a member of the
-    // original cluster.
-    if restoreId == nil {
-      if !newCluster { try await warnOfRunningMembers(of: source.descriptor, dialer: Dialer()) }
-      if let warning = BackedUpState.offSiteWarning(directory: nil, command: nil) {
-        Terminal.printError(warning)
-      }
+    if restoreId == nil, let warning = BackedUpState.offSiteWarning(directory: nil, command: nil) {
+      Terminal.printError(warning)
     }
   }
 
   /// Warns if members of the original cluster are still running. This is not an error, because this
   /// command starts no node and replaces no data.
-  private func warnOfRunningMembers(of snapshot: SnapshotDescriptor, dialer: Dialer) async throws {
-    try await MemberLivenessSurvey(probing: snapshot.membership, dialer: dialer).requireStopped(
-      in: { $0.number == snapshot.cluster.number }, advice: nil, monitor: TerminalProgressMonitor())
+  private func isBesideOriginal(_ snapshot: SnapshotDescriptor) async throws -> Bool {
+    // Only the first member probes: it may already run when the others are restored, and would be
+    // mistaken for a member of the original. The restore ID carries its result.
+    if let restoreId { return restoreId.hasSuffix(Self.copySuffix) }
+    guard !newCluster else { return false }
+    return try await MemberLivenessSurvey(probing: snapshot.membership, dialer: Dialer())
+      .requireStopped(
+        in: { $0.number == snapshot.cluster.number }, advice: nil,
+        monitor: TerminalProgressMonitor())
   }
 
+  private static let copySuffix = "-copy"
   private static let newCAFile = "restored-ca.pem"
 
   private func command(

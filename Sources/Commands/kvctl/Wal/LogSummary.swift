@@ -15,12 +15,15 @@ struct LogSummary: Equatable {
   private(set) var tornTail: String?
   /// One line for each problem found in the directory.
   private(set) var problems: [String] = []
+  /// Whether a later release wrote something that this one cannot check.
+  private(set) var hasNewerFormat = false
 
   mutating func count(_ finding: LogInspectionResult) {
     if finding.isTrouble { problems.append(contentsOf: finding.dump(as: .simple).prefix(1)) }
     switch finding {
     case .identity(let found): identity = "\(found)"
-    case .ballot, .damage, .faulty: break
+    case .ballot, .faulty: break
+    case .damage(let report): if report.isNewerFormat { hasNewerFormat = true }
     case .snapshot: snapshots += 1
     case .segment: segments += 1
     case .record(let record, let found):

@@ -86,7 +86,7 @@ public struct RaftNode: Hashable, Sendable {
   let possiblyTornFrom: LogIndex?
   /// The end of the log before the disk lost its last entries, or the origin. The node may have
   /// acknowledged them, so no shorter log gets its vote, its own included.
-  let lostEnd: LogPosition
+  package let lostEnd: LogPosition
   /// Whether a leader has contradicted an entry that this node knows as committed.
   var isForked = false
 

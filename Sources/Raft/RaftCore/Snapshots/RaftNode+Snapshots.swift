@@ -84,9 +84,14 @@ extension RaftNode {
   }
 
   mutating func handle(_ reply: SnapshotReply, from peer: NodeID) {
-    guard case .snapshotting(var transfer)? = role.leadership?.progress[peer]?.flow,
-      transfer.snapshot.position == reply.position
-    else { return }
+    guard case .snapshotting(var transfer)? = role.leadership?.progress[peer]?.flow else { return }
+    guard transfer.snapshot.position == reply.position else {
+      // The follower has only now stored a chunk of an earlier transfer, and has dropped this one's
+      // meanwhile. The timeout has grown while its disk hung.
+      guard transfer.received == 0, transfer.isRepeated else { return }
+      transfer.askedAt = now
+      return sendNextWindow(peer, transfer)
+    }
     // If the follower reports fewer received bytes than before, either the reply is stale or the
     // follower restarted. Record the offset, but resend from there only after a timeout.
     let isNew = reply.received > transfer.received

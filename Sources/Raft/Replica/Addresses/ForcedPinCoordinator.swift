@@ -13,6 +13,8 @@ struct ForcedPinCoordinator: Sendable {
     let id: RequestID
     /// Nil until the request is authorized.
     var address: IPAddress?
+    /// The fencing token of the pin, from feature level 7.
+    var token: UInt64?
     var hasStarted = false
   }
 
@@ -74,6 +76,7 @@ struct ForcedPinCoordinator: Sendable {
       do throws(ClientError) {
         if request.address == nil, isReady, let preview {
           request.address = try admit(call, name, isPinned: isPinned, preview, &node)
+          request.token = preview.services.nextToken(at: preview.index, time: node.wallClock)
         } else if let address = request.address,
           try advance(&request, address, isPinned: isPinned, &holder, &node)
         {
@@ -193,7 +196,9 @@ struct ForcedPinCoordinator: Sendable {
     try requireNoLeader(&node)
     if !isPinned {
       request.hasStarted = holder.discardPin(of: address, at: node.now)
-    } else if let action = holder.forcePin(address, token: node.core.log.last.index.number) {
+    } else if let action = holder.forcePin(
+      address, number: node.core.log.last.index.number, token: request.token)
+    {
       node.effects.services.append(action)
       request.hasStarted = true
     }

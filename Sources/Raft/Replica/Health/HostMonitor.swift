@@ -17,6 +17,8 @@ struct HostMonitor: Sendable {
   private var roundsSinceProbe = Limits.diskProbeRounds
   private var isProbing = false
   private var diskError: String?
+  /// When the log counts as idle. Nil from then until its next write.
+  private var idleTime: Instant?
   var cpuPercent: UInt64 = 0
 
   private(set) var syncTime: TimeSpan?
@@ -25,10 +27,22 @@ struct HostMonitor: Sendable {
   /// Zero unless the disk or the CPU is slow.
   private(set) var slowdown = TimeSpan.zero
 
+  /// A recovered log may end in a batch that no process has vouched for yet.
+  init(at now: Instant) { logSynced(at: now) }
+
   /// Counts rounds and not time, so that a pause of the process does not look like a hung disk.
   var isDiskHung: Bool { isProbing && roundsSinceProbe >= Limits.hungProbeRounds }
 
   mutating func timerFired(lateBy delay: TimeSpan, at now: Instant) { delays.add(delay, at: now) }
+
+  mutating func logSynced(at now: Instant) { idleTime = now + Limits.idleLog }
+
+  /// Returns true once after each burst of writes.
+  mutating func logBecameIdle(at now: Instant) -> Bool {
+    guard let idleTime, now >= idleTime else { return false }
+    self.idleTime = nil
+    return true
+  }
 
   mutating func diskProbed(_ result: DiskProbeResult, at now: Instant) {
     (isProbing, diskError) = (false, nil)

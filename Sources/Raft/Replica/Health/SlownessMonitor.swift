@@ -11,7 +11,7 @@ internal import RaftTypes
 /// A slowdown is exactly zero unless a disk, CPU or link is reported as slow, so every move has a
 /// cause that the status names.
 struct SlownessMonitor: Sendable {
-  var host = HostMonitor()
+  var host: HostMonitor
   private(set) var links = SortedMap<NodeID, LinkMonitor>()
   private(set) var nextDeadline: Instant
   private(set) var handovers: UInt64 = 0
@@ -27,6 +27,7 @@ struct SlownessMonitor: Sendable {
   private var leaderSlowdown = TimeSpan.zero
 
   init(seed: UInt64, at now: Instant) {
+    host = HostMonitor(at: now)
     random = SeededRandom(seed: seed)
     (nextDeadline, nextRound) = (now, now + Limits.healthRound)
   }
@@ -46,6 +47,7 @@ struct SlownessMonitor: Sendable {
   @inline(never)
   mutating func tick(_ handover: inout LeaderHandover, _ node: inout ReplicaState) {
     host.timerFired(lateBy: node.now.since(nextDeadline), at: node.now)
+    if host.logBecameIdle(at: node.now) { node.effects.recordsSyncedEnd = true }
     // A fixed interval could stay in step with a CPU quota's period, and never meet a pause.
     nextDeadline = node.now + random.span(from: .milliseconds(100), to: .milliseconds(300))
     guard node.now >= nextRound else { return }

@@ -52,15 +52,18 @@ struct CompactionScheduler: Sendable {
     return last.time + age / Self.resolution
   }
 
+  /// The newest revision that is known to be older than the age limit.
+  func expired(at now: Instant) -> Revision? {
+    guard let age = limit.age else { return nil }
+    return samples.last { $0.time + age <= now }?.revision
+  }
+
   /// The revision to compact to now, or nil if too little would be removed.
   mutating func compaction(
     revision: Revision, oldest: Revision, at now: Instant
   ) -> Revision? {
     guard now >= backoffUntil else { return nil }
-    var wanted = oldest
-    if let age = limit.age, let old = samples.last(where: { $0.time + age <= now }) {
-      wanted = max(wanted, old.revision)
-    }
+    var wanted = max(oldest, expired(at: now) ?? oldest)
     if let count = limit.revisions,
       revision.number > oldest.number + count + count / Self.resolution
     {

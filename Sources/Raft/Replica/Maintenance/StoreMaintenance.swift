@@ -21,10 +21,17 @@ struct StoreMaintenance: Sendable {
   mutating func handleDeadlines(_ node: inout ReplicaState) {
     node.store.freeDropped()
     history.record(node.store.revision, at: node.now)
+    node.shortage.observe(
+      revision: node.store.revision, oldest: node.store.oldestRevision, at: node.now)
     expireLeases(&node)
     guard mayPropose(&node) else { return }
     if let revision = history.compaction(
       revision: node.store.revision, oldest: node.store.oldestRevision, at: node.now)
+    {
+      node.propose(.compact(revision))
+    } else if node.shortage.isShort,
+      let revision = node.shortage.compaction(
+        of: node.store, isFull: node.isMemoryLow, at: node.now)
     {
       node.propose(.compact(revision))
     } else if node.now >= nextExpiry(&node) {

@@ -5,6 +5,7 @@ internal import KeyValueStore
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
+internal import WriteAheadLog
 
 /// Builds this node's status, and the cluster's from the reports of all members.
 struct ClusterStatusCollector: Sendable {
@@ -17,6 +18,7 @@ struct ClusterStatusCollector: Sendable {
   var duplicates = DuplicateNodeTracker()
   /// Why this node's backups fail.
   var backupError: String?
+  var backupComparison: (isDone: Bool, rollback: Revision?) = (false, nil)
   var host: (details: NodeProcessInfo, conditions: [NodeCondition])?
   private var pending = ChunkedMap<RequestID, PendingRequest>()
   /// The pending requests by sequence number. All have the same timeout, so they expire in order.
@@ -45,7 +47,8 @@ struct ClusterStatusCollector: Sendable {
   /// Sends a status request to every other member.
   /// - Returns: Whether the status is already complete, because there are no other members.
   mutating func begin(
-    _ requestID: RequestID, id: UInt64, _ own: NodeStatusReport, _ node: inout ReplicaState
+    _ requestID: RequestID, id: UInt64, _ own: NodeStatusReport, _ peers: PeerTracker,
+    _ node: inout ReplicaState
   ) -> Bool {
     lastSequence += 1
     deadlines[lastSequence] = (requestID, node.now + node.settings.statusTimeout)
@@ -54,8 +57,12 @@ struct ClusterStatusCollector: Sendable {
     pending[requestID] = PendingRequest(
       sequence: lastSequence, wallClock: node.wallClock,
       reports: SortedMap([(node.settings.id, own)]))
-    let query = NodeStatusReport.query(at: node.store.level)
     for peer in node.otherMembers {
+      // A restarted node learns the cluster's level only from a leader. Without one, it needs the
+      // conditions that explain why none is elected, so it asks each peer for all that it supports.
+      let supported = node.core.leader == nil ? peers.level(of: peer) : .first
+      let query = NodeStatusReport.query(
+        at: supported >= .nodeConditions ? supported : node.store.level)
       node.send(.statusRequest(PeerRPCMessage(id: id, bytes: query)), to: peer)
     }
     return node.otherMembers.isEmpty
@@ -158,17 +165,32 @@ struct ClusterStatusCollector: Sendable {
   private func ownConditions(_ node: ReplicaState) -> [NodeCondition] {
     var found: [NodeCondition] = []
     func add(_ code: HealthCode, _ message: String) { found.append(NodeCondition(code, message)) }
-    if node.diskIsFull { add(.diskFull, ReleasedRemarks.diskFull) }
+    if node.diskIsFull { add(.diskFull, ReleasedRemarks.diskFull + node.diskShortage.explanation) }
     if node.diskIsHung, !node.diskIsFull { add(.diskHung, ReleasedRemarks.diskHung) }
-    if node.hasSnapshotFailed { add(.snapshotFailed, ReleasedRemarks.snapshotFailed) }
+    if node.hasSnapshotFailed {
+      let cause = node.snapshotShortage?.explanation ?? ""
+      add(.snapshotFailed, ReleasedRemarks.snapshotFailed + cause)
+    }
     if node.isMemoryLow { add(.memoryFull, ReleasedRemarks.memoryFull) }
+    let corrupt = ReleasedRemarks.corruptLogPrefix
     if let index = node.core.log.faulty.first {
       add(
         .logCorrupt,
-        "has a corrupt log entry at index \(index.number), and cannot lead until a peer repairs it")
+        "\(corrupt) entry at index \(index.number), and cannot lead until a peer repairs it")
+    } else if node.core.log.last < node.core.lostEnd {
+      add(
+        .logCorrupt,
+        "\(corrupt) that has lost its last entries, up to index \(node.core.lostEnd.index.number), "
+          + "and votes only for a node that has them")
     }
     if !node.core.stateIsSound {
       add(.stateCorrupt, "has a corrupt state, and serves no reads until it is replaced")
+    }
+    if let bound = backupComparison.rollback, node.store.revision < bound {
+      add(
+        .rolledBack,
+        "\(ReleasedRemarks.rolledBackPrefix), as after a rollback of its disks; revisions below "
+          + "\(bound.number) may be issued twice: run kvctl cluster raise-revision")
     }
     if let backupError { add(.backupFailing, "has a backup problem: \(backupError.prefix(200))") }
     let id = node.settings.id

@@ -3,6 +3,7 @@ internal import ClientProtocol
 internal import Determinism
 internal import RaftCore
 internal import RaftTypes
+internal import WriteAheadLog
 
 // The errors that a replica responds with.
 extension ClientError {
@@ -46,8 +47,6 @@ extension ClientError {
       + "voters")
   static let corruptState = transient(
     .starting, "this node's state is corrupt and is being replaced; use another node")
-  static let diskFull = transient(
-    .diskFull, "the leader's disk is full; nothing was lost, and writes resume once there is space")
   static let snapshotNotCommitted = unknown(
     .timeout,
     "the snapshot has not begun, because a majority of the voters is not storing log entries; see "
@@ -67,11 +66,19 @@ extension ClientError {
       leader: leader)
   }
 
+  static func diskFull(lacking shortage: SpaceShortage) -> Self {
+    transient(
+      .diskFull,
+      "the leader's disk is full\(shortage.explanation); nothing was lost, and writes resume once "
+        + "there is space")
+  }
+
   // `snapshotDiskFull` and `snapshotFailed` are not retryable, because clients would otherwise
   // retry silently until an operator frees disk space.
-  static func snapshotDiskFull(_ node: NodeID) -> Self {
-    ClientError(
-      .diskFull, "node \(node.number) cannot write a snapshot: its disk is full; free up space",
+  static func snapshotDiskFull(_ node: NodeID, _ shortage: SpaceShortage) -> Self {
+    let cause = shortage == .bytes ? "its disk is full" : "\(shortage)"
+    return ClientError(
+      .diskFull, "node \(node.number) cannot write a snapshot: \(cause); \(shortage.remedy)",
       outcome: .notApplied, retryable: false)
   }
 
@@ -91,6 +98,12 @@ extension ClientError {
         + "compact --keep 1), or raise the limit; reads and deletions still work",
       outcome: .notApplied, retryable: false)
   }
+
+  static let heavyUser = ClientError(
+    .memoryFull,
+    "this user's writes have nearly filled the leader's memory.limit, and more of them would "
+      + "shorten the other users' history; an administrator can run kvctl compact, lower "
+      + "history.keep or raise the limit", outcome: .notApplied, retryable: false)
 
   // MARK: Interrupted calls
 

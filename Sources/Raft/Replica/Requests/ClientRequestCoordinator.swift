@@ -216,14 +216,11 @@ struct ClientRequestCoordinator: Sendable {
   private mutating func write(
     _ requestID: RequestID, _ command: Bytes, _ call: InFlightCall, _ node: inout ReplicaState
   ) {
-    guard !node.diskIsFull else { return fail(requestID, .diskFull, &node) }
-    if node.isMemoryLow, (try? Command(decoding: command))?.operation.addsData == true,
-      !node.memoryReserve.admit(
-        command.count, for: call.call.caller, reserve: node.settings.limits.memoryReserve)
-    {
-      return fail(requestID, .memoryFull(at: node.store.level), &node)
-    }
     guard !Command.isSigned(command) else { return fail(requestID, .callerNotAllowed, &node) }
+    if let error = node.spaceRejection(of: command, by: call.call.caller) {
+      let response = node.response(to: command, by: call.call.caller, rejectedWith: error)
+      return finish(requestID, response, &node)
+    }
     var signed = command
     if let caller = call.call.caller, node.mayLogCaller(of: command) {
       signed = Command.signed(command, by: caller)

@@ -113,6 +113,9 @@ struct RequestForwarder: Sendable {
       reply = ClientReply(stamp: node.header, body: .failed(.unreadableResponse(error)))
     }
     switch reply.body {
+    // A full leader has not appended this attempt, and a barrier would not tell of earlier ones.
+    case .failed(let error)
+    where error.outcome == .unknown && [.memoryFull, .diskFull].contains(error.code): break
     case .failed(let error) where error.outcome == .unknown && attempt.isTracked:
       scheduleBarrier(at: node.now)
       return nil

@@ -3,6 +3,7 @@ internal import Determinism
 internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
+internal import WriteAheadLog
 
 /// Takes a snapshot whenever a `snapshotMark` log entry is applied and has it written in the
 /// background. Also installs snapshots received from the leader.
@@ -46,7 +47,9 @@ struct SnapshotCoordinator: Sendable {
   mutating func failBlockedRequests(
     _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
   ) {
-    if node.diskIsFull { requests.failSnapshots(.snapshotDiskFull(node.settings.id), &node) }
+    if node.diskIsFull {
+      requests.failSnapshots(.snapshotDiskFull(node.settings.id, node.diskShortage), &node)
+    }
     guard let (index, deadline) = requestedMark else { return }
     let isWaiting = node.core.isLeader && node.core.commit < min(index, node.core.log.last.index)
     guard !isWaiting || node.now >= deadline else { return }
@@ -171,11 +174,13 @@ struct SnapshotCoordinator: Sendable {
   }
 
   mutating func failed(
-    _ position: LogPosition, _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
+    _ position: LogPosition, _ cause: SpaceShortage?, _ requests: inout ClientRequestCoordinator,
+    _ node: inout ReplicaState
   ) {
     _ = scheduler.wasWritten(position)
-    node.hasSnapshotFailed = true
-    requests.failSnapshots(.snapshotFailed(node.settings.id), &node)
+    (node.hasSnapshotFailed, node.snapshotShortage) = (true, cause)
+    let id = node.settings.id
+    requests.failSnapshots(cause.map { .snapshotDiskFull(id, $0) } ?? .snapshotFailed(id), &node)
     writeNext(&node)
   }
 

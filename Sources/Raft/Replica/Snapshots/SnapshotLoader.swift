@@ -15,6 +15,18 @@ package enum SnapshotLoader {
       case .content(let error): "\(error)"
       }
     }
+
+    /// Non-nil if the file is intact, but needs a later release.
+    package var newerFormat: NewerFormatError? {
+      switch self {
+      case .file(let error): NewerFormatError(error)
+      case .content(.unknownLevel(let level)): NewerFormatError(feature: "feature level \(level)")
+      case .content(.unknownVersion(let version)):
+        NewerFormatError(feature: "snapshot format \(version)")
+      case .content(.damaged), .content(.truncated), .content(.trailing), .content(.hashMismatch):
+        nil
+      }
+    }
   }
 
   /// Loads the store from the snapshot file at `path`.

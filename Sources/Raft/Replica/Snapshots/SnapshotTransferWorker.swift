@@ -158,7 +158,7 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       }
     } catch {
       incoming = nil
-      if case .diskFull = error { outcome.isDiskFull = true }
+      if error.shortage != nil { outcome.isDiskFull = true }
       outcome.warning =
         "cannot store the leader's snapshot at index \(position.index.number): \(error)"
     }

@@ -77,9 +77,11 @@ struct NodeBootstrapper: Sendable {
   }
 
   /// Returns the bootstrap state machine for an unformatted data directory, or nil if this node is
-  /// not an initial member (listed in `cluster.founders`).
-  func founder(newDisk: DiskIncarnation) throws -> ClusterBootstrapper? {
-    guard replicas.isFounder else { return nil }
+  /// not an initial member (listed in `cluster.founders`), or lacks the permit that it needs.
+  func founder(newDisk: DiskIncarnation, needsPermit: Bool) throws -> ClusterBootstrapper? {
+    guard replicas.isFounder,
+      try !needsPermit || Paths.exists(MembershipRecord.permit(in: files.root))
+    else { return nil }
     return try ClusterBootstrapper(
       replicas.id, among: replicas.founders, restores: replicas.backup != nil, on: files,
       newDisk: newDisk)
@@ -136,7 +138,8 @@ struct NodeBootstrapper: Sendable {
         reason =
           """
           not founding an empty cluster, because \(earlierBackups ?? ""). Start the replicas that \
-          still have data, or set cluster.restore. To start empty, set backup.to to a new directory
+          still have data, or set cluster.restore. To start empty, set backup.to to a new \
+          directory, or run kvctl setup with --reset
           """
       case .wait(let nodes):
         let areFounders = nodes.allSatisfy { $0.number <= replicas.founders.count }
@@ -168,11 +171,9 @@ struct NodeBootstrapper: Sendable {
   private func earlierBackups() -> String? {
     guard let directory = backups?.directory else { return nil }
     do throws(FileSystemError) {
-      let names = try PosixFileSystem(root: directory, access: .readOnly).list("")
-      return names.compactMap(BackupFile.init(name:)).max { $0.createdAt < $1.createdAt }
+      return try BackupFile.all(in: directory).max { $0.createdAt < $1.createdAt }
         .map { "\(directory) has backups of cluster \($0.cluster)" }
     } catch {
-      if case .notFound = error { return nil }
       return "\(directory) may have backups, but cannot be read (\(error))"
     }
   }
@@ -184,6 +185,16 @@ struct NodeBootstrapper: Sendable {
         from: path, at: nil, monitor: LoggingProgressMonitor(log: log))
     } catch {
       throw StartError.unusable("cluster.restore", reason: "\(error)")
+    }
+    let own = replicas.founders.map(\.clientAddress)
+    for member in Set(state.knownMembers) where !own.contains(member.clientAddress) {
+      switch await probe(member, triesPeerPort: true) {
+      case .absent: continue
+      case .node(let node) where node.cluster?.number != state.descriptor.cluster.number: continue
+      case .node, .alive, .unknown: try CopyMark.set(true, in: files.root)
+      }
+      log.warning("node \(member.id.number) of the original may run at \(member.clientAddress)")
+      break
     }
     if !state.store.asksWhoCalls {
       log.warning(
@@ -256,7 +267,7 @@ struct NodeBootstrapper: Sendable {
           note = "reports an invalid state (\(error)): run the same version on all replicas"
         }
       } else if isFounder {
-        note = "is not an initial member (cluster.founders)"
+        note = "is not in its own cluster.founders, or was a member before: see its log"
       }
     }
     poll.notes[member.id] = note.map { "node \(member.id.number) at \(member.clientAddress) \($0)" }

@@ -9,7 +9,7 @@ struct BackupSettings: Hashable, Sendable {
   let every: UInt64
   let keep: Int
   /// An optional program that copies the directory off-site.
-  let command: String?
+  var command: String?
 
   /// Returns nil if backups are not configured.
   static func read(_ values: ConfigurationValues) throws(ConfigurationError) -> BackupSettings? {

@@ -53,7 +53,7 @@ enum DataDirectory {
   }
 
   /// The directory's inode and device numbers.
-  private static func fileID(_ directory: String) -> [UInt64]? {
+  static func fileID(_ directory: String) -> [UInt64]? {
     var status = stat()
     return stat(directory, &status) == 0 ? [UInt64(status.st_ino), UInt64(status.st_dev)] : nil
   }

@@ -26,8 +26,8 @@ package struct NodeConfiguration: Sendable {
   /// The user to switch to when started as root, if any.
   let user: String?
   let security: SecuritySettings
-  let virtualAddress: VIPConfiguration
-  let services: ServiceAddressSettings
+  var virtualAddress: VIPConfiguration
+  var services: ServiceAddressSettings
   let leadership: LeadershipPreference
   let consensus: Settings
   let movesFromSlowNodes: Bool
@@ -36,7 +36,10 @@ package struct NodeConfiguration: Sendable {
   let memory: MemoryLimit?
   let ioThreads: Int
   let etcd: EtcdSettings
-  let backups: BackupSettings?
+  var backups: BackupSettings?
+  var role = RestoredCopyMonitor.Role.original
+  /// Why the node founds no cluster without a permit. Nil unless `kvctl setup` has installed it.
+  let foundingObstacle: String?
   let logLevel: Logger.Level
   /// The log output format. Only kvnode uses it; a program that embeds a node installs its own log
   /// handler.
@@ -79,6 +82,11 @@ package struct NodeConfiguration: Sendable {
     self.id = NodeID(id)
     data = try DataDirectory.path(
       of: self.id, configured: values[.nodeData], in: values.fileLocatingData)
+    do {
+      foundingObstacle = try values.fileLocatingData.flatMap(MembershipRecord.read)?.explanation
+    } catch {
+      foundingObstacle = "\(error)"
+    }
     client = try values.endpoint(.listenClient)
     peer = try values.endpoint(.listenPeer)
     guard let users = ListenUsers(rawValue: values[.listenUsers] ?? "all") else {

@@ -6,7 +6,7 @@ import NodeConfig
 /// configuration.
 struct ServiceAddressSettings: Hashable, Sendable {
   /// The networks in which this node may hold service addresses. Empty disables them.
-  let networks: [IPNetwork]
+  var networks: [IPNetwork]
   /// The directory of the programs that health checks and hooks may run. Nil allows none.
   let programs: String?
   let guardSocket: String

@@ -130,7 +130,8 @@ extension ClientAPIBackend {
     let status = replica.localStatus
     let name = "quoin_node_condition"
     page.begin(name, "1 for each condition that this node reports.", type: "gauge")
-    for code in HealthCode.allCases where status.has(code) {
+    let conditions = status.conditions.filter { $0.message != ReleasedRemarks.idleCopy }
+    for code in HealthCode.allCases where conditions.contains(where: { $0.code == code }) {
       page.sample(name, labels: #"code="\#(code.rawValue)""#, 1)
     }
     page.gauge("quoin_disk_log_bytes", "Size of log segments in use.", Double(status.diskBytes))

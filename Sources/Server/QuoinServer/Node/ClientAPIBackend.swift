@@ -78,7 +78,9 @@ final class ClientAPIBackend: NodeStateSource {
     var status = replica.ownStatus
     status.lastTerm = replica.state.core.log.last.term
     let hasLeader = replica.state.core.leader != nil
-    let lag = replica.lag
+    let (lag, shortage) = (replica.lag, replica.diskShortage)
+    let fullDisk =
+      "the disk is full" + (shortage == .bytes ? ": free up disk space" : shortage.explanation)
     let lagReason =
       if lag > 0 {
         "\(lag) committed entries are not applied yet"
@@ -102,6 +104,7 @@ final class ClientAPIBackend: NodeStateSource {
           detail: hasLeader
             ? ""
             : reporter?.exclusion.map { "this node \($0.message)" }
+              ?? status.condition(.logCorrupt).map { "this node \($0.message); \($0.code.remedy)" }
               ?? "no leader is known; see kvctl status"),
         .init(name: "caught_up", isPassed: lagReason.isEmpty, detail: lagReason),
         .init(
@@ -114,8 +117,12 @@ final class ClientAPIBackend: NodeStateSource {
         .init(
           name: "disk", isPassed: !replica.isDiskFull && !replica.isDiskHung,
           detail: replica.isDiskFull
-            ? "the disk is full: free up disk space"
-            : replica.isDiskHung ? "the disk does not respond: check the storage device" : ""),
+            ? fullDisk
+            : !replica.isDiskHung
+              ? ""
+              : replica.hasLostFiles
+                ? "files of the data directory are lost: see kvctl status"
+                : "the disk does not respond: check the storage device"),
       ] + (replica.isLeaving ? [Self.stoppingCheck] : []))
   }
 

@@ -1,4 +1,5 @@
 import AddressRuntime
+import Backups
 import ClientProtocol
 internal import ClientServices
 import Determinism
@@ -40,6 +41,7 @@ final class Node: RunningNode {
   private let damaged: [LogPosition]
   private var memory: MemoryPressureMonitor
   private var isReloading = false
+  private var isMemoryHigh = false
   private var nextPurge = NIODeadline.distantPast
   private var nextMemoryCheck: Scheduled<Void>?
   private let relocation: MemberAddressUpdater?
@@ -67,7 +69,8 @@ final class Node: RunningNode {
         loop.execute { for input in inputs { target.value?.enqueue(input) } }
       }, failed: { reason in loop.execute { ended.fail(StartError.failed(reason)) } })
     let probeFile = ProbeFile(in: disk.files.root)
-    storage = StorageWorker(disk.log, on: disk.files, mailbox: mailbox) { probeFile.probe() }
+    storage = StorageWorker(
+      disk.log, on: disk.files, mailbox: mailbox, directory: files.keeper, probe: probeFile.probe)
     let settings = ReplicaSettings(configuration, disk)
     snapshots = SnapshotWorkers(
       on: disk.files, storage: storage, mailbox: mailbox, chunkBytes: settings.limits.chunkBytes,
@@ -133,6 +136,8 @@ final class Node: RunningNode {
     gateway.version = configuration.version
     gateway.reporter = ProcessStatusReporter(
       gateway, configuration, hub, audit, BudgetReporter(workers.accounts), on: loop)
+    gateway.reporter?.copy = RestoredCopyMonitor(
+      configuration.role, disk, gateway, services, ended: ended, log: log)
     gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)
     gateway.epochs?.didChange = { [weak gateway] in
       gateway?.replica?.enqueue(.superseded($0))
@@ -145,12 +150,11 @@ final class Node: RunningNode {
     gateway.memoryLimit = memory.effectiveLimit
     if let settings = configuration.backups {
       let backups = NodeBackupScheduler(
-        settings, disk.recovery.identity, memoryLimit: memory.effectiveLimit, on: loop, log: log)
-      backups.gateway = gateway
-      backups.state = { [weak replica] in replica?.replica.backup }
-      backups.failureChanged = { [weak replica] in replica?.enqueue(.backupError($0)) }
-      replica.onEntriesApplied = backups.append
-      replica.didQuarantine = backups.invalidate
+        settings, disk.recovery.identity, data: disk.files.root, gateway: gateway, on: loop,
+        log: log)
+      replica.onEntriesApplied = { backups.step(.applied($0, hashes: $1)) }
+      replica.didQuarantine = { backups.step(.diverged) }
+      backups.isCommandPaused = configuration.role == .admitted
       gateway.backups = backups
     }
     requests.audit = audit
@@ -212,11 +216,13 @@ final class Node: RunningNode {
     }
     // The leader may have more memory. Beyond this point, the node would be killed at every start.
     if used > memory.plan.total / 100 * 97 {
-      let data = replica.replica.state.store.statistics.estimatedMemory
+      let data = UInt64(replica.replica.state.store.statistics.estimatedMemory)
       if data > used / 10 * 7 {
         return ended.fail(StartError.failed(memory.plan.shortage(for: used)))
       }
     }
+    let use = MemoryUse(bytes: Int(clamping: used), limit: Int(clamping: memory.effectiveLimit))
+    if exchange(&isMemoryHigh, with: use.isHigh) || use.isHigh { replica.enqueue(.memoryUse(use)) }
     guard memory.update(used: used, available: MemoryUsage.available) else { return }
     workers.setMemoryLow(memory.isUnderPressure)
     replica.enqueue(.memoryLow(memory.isUnderPressure))
@@ -257,7 +263,11 @@ final class Node: RunningNode {
       let (snapshots, files, log) = (self.snapshots, self.files, self.log)
       self.gateway.port.abandonAll()
       self.scans.stop()
-      self.storage.stop { [storage = self.storage] in
+      self.storage.stop(after: self.replica.replica.shutdownTasks) { [storage = self.storage] in
+        if let problem = storage.directoryProblem {
+          let message = "stopped without its data in \(files.root): \(problem); see NODE-REPAIR.md"
+          return snapshots.stop { written.fail(StartError.failed(message)) }
+        }
         do { try storage.recordSyncedEnd() } catch {
           log.warning("could not record the log's end, so damage to it may go unnoticed: \(error)")
         }
@@ -380,13 +390,6 @@ extension ReplicaError {
       discards those entries, renames any snapshot that has them to snapshots/forked-*, and restarts
       """
     }
-  }
-}
-
-extension StoreStatistics {
-  /// With 80 bytes for each version's metadata and its place in a tree.
-  fileprivate var estimatedMemory: UInt64 {
-    UInt64(keyValueBytes + historyBytes + 80 * (keys + historyRecords))
   }
 }
 

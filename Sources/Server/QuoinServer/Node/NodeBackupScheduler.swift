@@ -2,7 +2,6 @@ import Backups
 import ClientProtocol
 internal import ClientServices
 internal import Determinism
-import EntryFormat
 import KeyValueStore
 import Logging
 import LoopEnvironment
@@ -10,83 +9,97 @@ import NIOCore
 import NodeRuntime
 import PosixStorage
 import RaftTypes
+import Replica
 import WriteAheadLog
 
-/// Collects applied entries and schedules the writing and copying of backups. Confined to the
-/// node's event loop.
+/// Connects a `BackupScheduler` to the node's replica, timers, threads and `backup.command`.
+/// Confined to the node's event loop.
 final class NodeBackupScheduler {
-  /// Returns a snapshot of the node's store to back up, or nil while the store is invalid.
-  var state: () -> (SnapshotDescriptor, StoreView)? = { nil }
-  var failureChanged: (String?) -> Void = { _ in }
-  weak var gateway: ClientAPIBackend?
-  /// Why backups are failing, or nil if they work.
-  private(set) var failure: String?
-  /// When the newest snapshot was begun, in seconds since 1970.
-  var lastSnapshotTime: UInt64 { workers.report.snapshotTime }
+  private typealias Workers = BackupWorkers<PosixFileSystem>
 
+  weak var gateway: ClientAPIBackend?
+  /// True until a new member knows that its cluster is no copy, whose command could replace the
+  /// original's off-site backups.
+  var isCommandPaused = false
+  /// Why backups are failing, or nil if they work.
+  var failure: String? { scheduler.reportedFailure }
+  /// When the newest snapshot was begun, in seconds since 1970.
+  var lastSnapshotTime: UInt64 { scheduler.snapshotTime }
+
+  private var scheduler: BackupScheduler
   private let directory: String
-  private let workers: BackupWorkers<PosixFileSystem>
+  private let workers: Workers
   private let memoryLimit: UInt64
   private let loop: any EventLoop
   private let log: Logger
   private var command: BackupCommandRunner?
-  private var entries: [Entry] = []
-  private var bytes = 0
-  private var secondsLeft = 0
   private var next: Scheduled<Void>?
-  /// The node has applied every write that was committed before this time.
-  private var confirmed: LogTime?
-  private var secondsUnconfirmed = 0
-  private var isConfirming = false
+  /// Succeeds with true once the last entries are written at shutdown.
+  private var written: EventLoopPromise<Bool>?
 
   init(
-    _ settings: BackupSettings, _ disk: DiskIdentity, memoryLimit: UInt64, on loop: any EventLoop,
-    log: Logger
+    _ settings: BackupSettings, _ disk: DiskIdentity, data: String, gateway: ClientAPIBackend,
+    on loop: any EventLoop, log: Logger
   ) {
-    directory = settings.directory
-    self.memoryLimit = memoryLimit
-    self.loop = loop
-    self.log = log
+    (directory, memoryLimit) = (settings.directory, gateway.memoryLimit)
+    (self.gateway, self.loop, self.log) = (gateway, loop, log)
     command = settings.command.map { BackupCommandRunner($0, directory: settings.directory) }
-    let files = PosixFileSystem(root: settings.directory)
-    workers = BackupWorkers(
-      files, of: disk.node, in: disk.cluster, every: settings.every, keep: settings.keep, log: log
-    ) {
-      // The first backup reports a directory that is still missing.
+    let files = PosixFileSystem(root: directory)
+    workers = Workers(files, paths: (directory, data), of: disk.node, in: disk.cluster) {
+      // The first job reports a directory that is still missing.
       try? files.makeRoot()
+    }
+    scheduler = BackupScheduler(
+      of: disk.node, start: gateway.replica?.replica.backup?.0, snapshotInterval: settings.every,
+      keep: settings.keep)
+  }
+
+  func step(_ input: BackupScheduler.Input) {
+    for effect in scheduler.step(input, state: nodeState) { perform(effect) }
+    if written != nil, scheduler.isStopped { written.take()?.succeed(true) }
+  }
+
+  private func perform(_ effect: BackupScheduler.Effect) {
+    switch effect {
+    case .run(let job):
+      let waiting = NIOLoopBoundBox(Optional(self), eventLoop: loop)
+      workers.run(job) { [loop] outcome in
+        loop.execute { waiting.value.take()?.step(.finished(job, outcome)) }
+      }
+    case .confirm:
+      let startTime = Workers.wallClock
+      guard let services = gateway?.services else { return step(.confirmed(nil)) }
+      services.synchronize(timeout: .seconds(Backups.Limits.confirmSeconds)) { [weak self] result in
+        // The replica's step may have applied entries that it has not yet passed on.
+        let time = (try? result.get()).map { _ in startTime }
+        self?.loop.assumeIsolated().execute { self?.step(.confirmed(time)) }
+      }
+    case .failureChanged(let failure):
+      if let failure { log.error("backups to \(directory) are failing: \(failure)") }
+      if failure == nil { log.notice("backups to \(directory) work again") }
+      gateway?.replica?.enqueue(.backupError(failure))
+    case .compared(let rollback): gateway?.replica?.enqueue(.backupsCompared(rollback: rollback))
+    case .logError(let message): log.error("\(message)")
     }
   }
 
-  func append(_ applied: [Entry]) {
-    entries += applied
-    for entry in applied { bytes += EntryFormat.size(of: entry) }
-    if bytes >= Backups.Limits.logBytes { submit() }
-  }
-
-  /// Makes the backup start over with a full snapshot. Called when this node's store has diverged
-  /// from the majority's, because the snapshot and hashes already backed up may be wrong too.
-  func invalidate() {
-    confirmed = nil
-    workers.invalidateChain("this node's key-value state differed from that of the majority")
+  private func nodeState() -> BackupJob.NodeState? {
+    guard let (end, view) = gateway?.replica?.replica.backup else { return nil }
+    let used = MemoryUsage.used ?? memoryLimit
+    let canDecode = used < memoryLimit / 3 && used < (MemoryUsage.available ?? .max) / 2
+    // Backups stop before the disk is low. A snapshot takes at most as much space as memory.
+    let reserve = Int(clamping: HostCheck.diskReserve + min(used, 1 << 60))
+    return BackupJob.NodeState(
+      end, view, now: Workers.wallClock, canDecode: canDecode, reserve: reserve)
   }
 
   /// Runs periodic backup work and reschedules itself every second.
   func tick() {
-    secondsLeft -= 1
-    if secondsLeft <= 0 { submit() }
-    confirm()
-    command?.poll(version, now: loop.now)
-    let stale = secondsUnconfirmed > Backups.Limits.unconfirmedSeconds ? Self.staleCause : nil
-    let currentFailure = workers.report.failure ?? command?.failure ?? stale
-    if let currentFailure, currentFailure != failure {
-      log.error("backups to \(directory) are failing: \(currentFailure)")
-    }
-    if currentFailure == nil, failure != nil { log.notice("backups to \(directory) work again") }
-    if currentFailure != failure { failureChanged(currentFailure) }
-    failure = currentFailure
+    if !isCommandPaused { command?.poll(version, now: loop.now) }
+    step(.tick(copyFailure: command?.failure))
     // Schedule the next tick 5 ms after the next full wall-clock second, so that its linearizable
-    // read (see `confirm()`) covers all writes of the preceding second.
-    let wait = 1005 - Int64(BackupBatch.wallClock.milliseconds % 1000)
+    // read covers all writes of the preceding second.
+    let wait = 1005 - Int64(Workers.wallClock.milliseconds % 1000)
     next = loop.scheduleTimer(in: .milliseconds(wait)) { [weak self] in
       self?.tick()
     }
@@ -96,17 +109,20 @@ final class NodeBackupScheduler {
   /// `backup.command` has copied them, or when the shutdown timeout expires.
   func stop() -> EventLoopFuture<Void> {
     next?.cancel()
+    if isCommandPaused { command = nil }
     let seconds = Int64(Backups.Limits.stopSeconds)
     let deadline = loop.now + .seconds(seconds)
     let written = loop.makePromise(of: Bool.self)
-    workers.stop(after: takeBatch()) { written.succeed(true) }
+    self.written = written
+    step(.stop)
     // Wait for the backup writer for only half of the shutdown timeout, so that `backup.command`
     // has time to copy the files written so far.
     loop.scheduleTask(in: .seconds(seconds / 2)) { written.succeed(false) }
     let done = loop.makePromise(of: Void.self)
     written.futureResult.assumeIsolated().whenSuccess { isWritten in
+      self.workers.stop()
       if let cause = isWritten
-        ? self.workers.report.failure
+        ? self.scheduler.failure
         : "writing the backup files took too long while the node was shutting down"
       {
         self.log.error("the last backup to \(self.directory) failed: \(cause)")
@@ -136,40 +152,8 @@ final class NodeBackupScheduler {
     done.succeed()
   }
 
-  private static let staleCause =
-    "this node has not been in sync with a quorum for \(Backups.Limits.unconfirmedSeconds) s"
-
   private var version: BackupCommandRunner.BackupWriteCounts {
-    let report = workers.report
-    return BackupCommandRunner.BackupWriteCounts(
-      files: report.files, heartbeats: report.heartbeats)
-  }
-
-  /// Confirms with a linearizable read that this node is up to date. Otherwise a partitioned node
-  /// could not be distinguished from a node of an idle cluster, since neither applies entries.
-  private func confirm() {
-    secondsUnconfirmed += 1
-    guard !isConfirming, let services = gateway?.services else { return }
-    isConfirming = true
-    let startTime = BackupBatch.wallClock
-    services.synchronize(timeout: .seconds(5)) { [weak self] result in
-      self?.isConfirming = false
-      guard let self, case .success = result else { return }
-      (confirmed, secondsUnconfirmed) = (startTime, 0)
-    }
-  }
-
-  private func submit() {
-    guard let batch = takeBatch() else { return }
-    workers.submit(batch)
-    secondsLeft = Backups.Limits.logSeconds
-  }
-
-  private func takeBatch() -> BackupBatch? {
-    defer { (entries, bytes) = ([], 0) }
-    guard let (end, view) = state() else { return nil }
-    let used = MemoryUsage.used ?? .max
-    let canDecode = used < memoryLimit / 3 && used < (MemoryUsage.available ?? .max) / 2
-    return BackupBatch(entries, end, view, confirmed: confirmed, canDecode: canDecode)
+    BackupCommandRunner.BackupWriteCounts(
+      files: scheduler.written.files, heartbeats: scheduler.written.heartbeats)
   }
 }

@@ -21,7 +21,6 @@ import WriteAheadLog
 /// out to be an outdated copy or to have forked.
 final class NodeRunner: Sendable {
   private struct State {
-    var lock: DirectoryLock?
     /// The running node and the future of its exit reason.
     var current: (node: NIOLoopBound<any RunningNode>, ending: EventLoopFuture<NodeExitReason>)?
     var isStopRequested = false
@@ -35,6 +34,7 @@ final class NodeRunner: Sendable {
   private let configuration: NodeConfiguration
   private let log: Logger
   private let files: PosixFileSystem
+  private let directory: DataDirectoryKeeper
   private let bootstrap: NodeBootstrapper?
   private let audit: AuditLog?
   private let workers = WorkerThreadGroup()
@@ -54,6 +54,7 @@ final class NodeRunner: Sendable {
     self.configuration = monitored
     self.log = log
     self.ownsProcess = ownsProcess
+    directory = DataDirectoryKeeper(configuration.data) { process_birth_of($0) }
     files = PosixFileSystem(root: configuration.data)
     audit = configuration.auditFile.map { AuditLog($0, log: log) }
     bootstrap = configuration.replicas.map { [files] in
@@ -106,9 +107,8 @@ final class NodeRunner: Sendable {
 
   private func lockDirectory() throws {
     try StartError.withContext("the data directory \(configuration.data)") { try files.makeRoot() }
-    let lock = try DirectoryLock(directory: configuration.data, birth: process_birth_of)
-    state.withLockedValue { $0.lock = lock }
-    if lock.isCopied { warnOfCopy() }
+    try directory.lock()
+    if directory.isCopied { warnOfCopy() }
     try StartError.withContext("cluster.secret") { try bootstrap?.installCertificates() }
   }
 
@@ -168,7 +168,7 @@ final class NodeRunner: Sendable {
   private func release() async throws {
     if let audit { try? await Self.blocking { audit.flush() } }
     if !ownsProcess { await workers.stop() }
-    defer { state.withLockedValue { $0.lock = nil } }
+    defer { directory.unlock() }
     try await loops.shutDown()
   }
 
@@ -200,6 +200,7 @@ final class NodeRunner: Sendable {
       case .stopped: return false
       case .reload: configuration.purgeHeap()
       case .admitted(let cluster, let disk):
+        try CopyMark.set(true, CopyMark.undecided, in: files.root)
         try WriteAheadLog.format(
           files, DiskIdentity(cluster: cluster, node: configuration.id, incarnation: disk),
           genesis: nil)
@@ -231,7 +232,10 @@ final class NodeRunner: Sendable {
     let founder = try await Self.blocking {
       try StartError.withContext("the data directory \(self.configuration.data)") {
         () -> ClusterBootstrapper? in
-        if disk == nil { return try self.bootstrap?.founder(newDisk: newIncarnation) }
+        if disk == nil {
+          let needsPermit = self.configuration.foundingObstacle != nil
+          return try self.bootstrap?.founder(newDisk: newIncarnation, needsPermit: needsPermit)
+        }
         // Remove the bootstrap state file, which stores the disk incarnation (data directory
         // identity). If the node's data is wiped later, the node must get a new incarnation.
         try BootstrapStateFile.remove(from: self.files)
@@ -240,7 +244,10 @@ final class NodeRunner: Sendable {
     }
     let incarnation = disk?.recovery.identity.incarnation ?? founder?.state.disk ?? newIncarnation
     state.withLockedValue { $0.identity = (incarnation, disk?.recovery.identity.cluster) }
-    return try await loop.submit { [configuration, loop, loops, log, workers, bootstrap, audit] in
+    let configuration = try await Self.blocking { [cluster = disk?.recovery.identity.cluster] in
+      try self.effectiveConfiguration(in: cluster)
+    }
+    return try await loop.submit { [loop, loops, log, workers, bootstrap, audit] in
       let node = try workers.collect { () -> any RunningNode in
         if let disk {
           return try Node(
@@ -258,11 +265,24 @@ final class NodeRunner: Sendable {
     }.get()
   }
 
+  /// The settings for the next run of the node, which depend on its `CopyMark`.
+  private func effectiveConfiguration(in cluster: ClusterID?) throws -> NodeConfiguration {
+    if let cluster, try CopyMark.exists(in: files.root) {
+      log.warning("\(CopyMark.notice)")
+      return configuration.restricted(toCopy: cluster)
+    }
+    var settings = configuration
+    if try CopyMark.exists(CopyMark.undecided, in: files.root) { settings.role = .admitted }
+    return settings
+  }
+
   /// Reads the snapshot and the log; nil if the directory is empty.
   private func recover() throws -> RecoveredNodeStorage? {
     // Take the start time while holding the directory lock, which guarantees that any earlier node
     // using this directory has already stopped.
     let startTime = BootClock.now()
+    var files = files
+    files.keeper = directory
     var random = SystemRandomNumberGenerator()
     var state: Result<Store, SnapshotError>?
     let plan = MemoryPlan(configuration.memory)
@@ -301,7 +321,7 @@ final class NodeRunner: Sendable {
       let shutdown = try CleanShutdownRecord.take(from: files)
       // Ignore the clean-shutdown record of a copied data directory, because the node may have run
       // again on the original directory after the copy was made.
-      let isCopy = self.state.withLockedValue { $0.lock?.isCopied == true }
+      let isCopy = directory.isCopied
       return RecoveredNodeStorage(
         files: files, log: wal, recovery: recovery, store: store ?? Store(), startTime: startTime,
         moved: try MemberAddressOverrides.read(files), shutdown: isCopy ? nil : shutdown,
@@ -315,7 +335,7 @@ final class NodeRunner: Sendable {
     if let end = recovery.lostEnd {
       log.error(
         """
-        recovery: the log has lost its last entries: it ended at \(end) at a clean stop. Check the \
+        recovery: the log has lost its last entries: it was synced up to \(end). Check the \
         disk, unless it was too full to store them. The node waits for a leader that has them; if \
         none is elected, see kvctl recover plan
         """)
@@ -334,7 +354,8 @@ enum NodeExitReason: Sendable {
   case admitted(ClusterID, DiskIncarnation)
   /// The disk lacks entries that the node had acknowledged.
   case staleDisk
-  /// A received snapshot is on disk, and can be loaded only once the old state is freed.
+  /// The node must be built from its directory again: a received snapshot can be loaded only once
+  /// the old state is freed, or a `CopyMark` or a permit to found a cluster has changed.
   case reload
   /// The cluster has lost entries, at or before this index, that the node knows as committed.
   case forked(at: LogIndex)

@@ -9,7 +9,9 @@ extension ProbeFile {
     do {
       return .synced(in: .microseconds(UInt64(try measure() / .microseconds(1))))
     } catch {
-      guard ![ENOSPC, EDQUOT, EMFILE, ENFILE].contains(error.errnoCode) else { return .skipped }
+      guard ![ENOSPC, EDQUOT, EFBIG, EMFILE, ENFILE].contains(error.errnoCode) else {
+        return .skipped
+      }
       return .failed(String(cString: strerror(error.errnoCode)))
     }
   }

@@ -30,6 +30,7 @@ final class ProcessStatusReporter {
   private unowned let gateway: ClientAPIBackend
   private unowned let hub: PeerConnectionManager
   private let audit: AuditLog?
+  var copy: RestoredCopyMonitor?
   private let budgets: BudgetReporter
   private var lastCPU = (time: BootClock.processTime, at: BootClock.now())
   private let loop: any EventLoop
@@ -41,6 +42,8 @@ final class ProcessStatusReporter {
   private let settings: NodeProcessInfo
   /// Measured on another thread, because a hung file system would block the call.
   private let freeSpace = NIOLockedValueBox<(bytes: UInt64?, pendingReports: Int)>((nil, 0))
+  /// Set while something other than free bytes is about to run out on the data volume.
+  private let shortage = NIOLockedValueBox<NodeCondition?>(nil)
 
   private let leadership: LeadershipPreference
   /// The number of consecutive seconds for which this node has been a follower that is fit to lead.
@@ -134,7 +137,7 @@ final class ProcessStatusReporter {
       ? NodeCondition(.restartPending, "needs a restart: its program has been replaced") : nil
     return (gateway.epochs?.monitor.conditions ?? [])
       + [rejection, certificate, closed, reload, audit, output, restart].compactMap { $0 }
-      + budgets.conditions
+      + [copy?.condition, shortage.withLockedValue { $0 }].compactMap { $0 } + budgets.conditions
   }
 
   /// Why this node is excluded from Raft or is rejected by another member, if it is.
@@ -157,8 +160,12 @@ final class ProcessStatusReporter {
       return state
     }
     if last.pendingReports == 0, let directory = gateway.directory {
-      NIOThreadPool.singleton.submit { [freeSpace] _ in
-        let bytes = try? UInt64(PosixFileSystem(root: directory).freeSpace())
+      NIOThreadPool.singleton.submit { [freeSpace, shortage] _ in
+        let files = PosixFileSystem(root: directory)
+        let bytes = try? UInt64(files.freeSpace())
+        // A snapshot is at most as large as the data in memory.
+        let near = files.inodeWarning ?? PosixFileSystem.fileSizeWarning(snapshot: MemoryUsage.used)
+        shortage.withLockedValue { $0 = near.map { NodeCondition(.diskLow, $0) } }
         freeSpace.withLockedValue { $0 = (bytes, 0) }
       }
     }
@@ -168,6 +175,7 @@ final class ProcessStatusReporter {
   private func report() {
     guard let loop = gateway.replica else { return }
     gateway.epochs?.update()
+    copy?.update()
     let now = time(nil)
     details = settings
     details.diskFreeBytes = sampleFreeSpace()

@@ -1,9 +1,11 @@
+import ClusterBootstrap
 import FoundationEssentials
 import Glibc
 import HTTPAPI
 import Logging
 import NIOConcurrencyHelpers
 import NIOCore
+import NIOPosix
 import PeerProtocol
 import PeerSockets
 import RaftTypes
@@ -25,6 +27,7 @@ final class UninitializedNode: RunningNode {
   private var isAdmitted = false
   private var founder: ClusterBootstrapper?
   private var polling: Task<Void, Never>?
+  private var directoryWatch: Task<Void, Never>?
 
   init(
     _ configuration: NodeConfiguration, as disk: DiskIncarnation, on loops: NodeEventLoops,
@@ -44,6 +47,28 @@ final class UninitializedNode: RunningNode {
       seed: disk.number, logger: log)
     hub.delegate = self
     security.secure(hub, workers)
+    directoryWatch = Task { await UninitializedNode.watch(configuration.data, ended) }
+  }
+
+  /// Ends the process once a volume is mounted over the data directory: the lock and certificates
+  /// in use are those underneath. Rebuilds the node once `kvctl setup` permits a founding.
+  private static func watch(_ data: String, _ ended: EventLoopPromise<NodeExitReason>) async {
+    var first: (id: [UInt64]?, hasData: Bool, hasPermit: Bool)?
+    repeat {
+      let found = try? await NIOThreadPool.singleton.runIfActive {
+        (
+          id: DataDirectory.fileID(data), hasData: access(data + "/identity", F_OK) == 0,
+          hasPermit: access(MembershipRecord.permit(in: data), F_OK) == 0
+        )
+      }
+      guard let found, !Task.isCancelled else { return }
+      first = first ?? found
+      if found.hasData || found.id != first?.id {
+        let reason = "\(data) was mounted, replaced or removed; start the node again to use it"
+        return ended.fail(StartError.failed(reason))
+      }
+      if found.hasPermit, first?.hasPermit == false { return ended.succeed(.reload) }
+    } while (try? await Task.sleep(for: .milliseconds(500))) != nil
   }
 
   /// Takes part in bootstrapping a new cluster as an initial member. The node is rebuilt after each
@@ -69,8 +94,9 @@ final class UninitializedNode: RunningNode {
     workers.start().assumeIsolated().flatMap { [self] in
       NodeListeners.start(hub, workers.listeners, configuration, on: loop, log: log)
     }.map {
-      guard self.configuration.replicas == nil else { return }
-      self.log.warning("\(self.configuration.data) is empty. \(UninitializedNodeResponder.remedy)")
+      let isInstalled = self.configuration.foundingObstacle != nil
+      guard self.configuration.replicas == nil || isInstalled && self.founder == nil else { return }
+      self.log.warning("\(self.configuration.data) is empty. \(self.port.remedy)")
     }.nonisolated()
   }
 
@@ -78,6 +104,7 @@ final class UninitializedNode: RunningNode {
 
   func close() -> EventLoopFuture<Void> {
     polling?.cancel()
+    directoryWatch?.cancel()
     // Allow only 100 ms for client requests to finish, so that the node restarts quickly. An
     // uninitialized node has no long-running requests.
     return workers.listeners.drain(within: .milliseconds(100)).assumeIsolated()

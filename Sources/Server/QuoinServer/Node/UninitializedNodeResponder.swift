@@ -27,7 +27,10 @@ final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
   }
 
   var remedy: String {
-    configuration.replicas == nil
+    if foundingState == nil, let obstacle = configuration.foundingObstacle {
+      return "This node waits for its data, or for a leader to admit it: \(obstacle)."
+    }
+    return configuration.replicas == nil
       ? Self.remedy
       : "This replica has no data yet. It needs all initial members to bootstrap a cluster, or "
         + "a quorum of an existing one; its log says what it is waiting for."

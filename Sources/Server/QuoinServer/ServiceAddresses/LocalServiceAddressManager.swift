@@ -1,6 +1,7 @@
 import AddressHosting
 import AddressRuntime
 import ClientProtocol
+import Determinism
 import KeyValueStore
 import Logging
 import NIOCore
@@ -16,6 +17,11 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
   private let runtime: HostingRuntime<ServiceAddressHost>
   private let tasks: HostTaskRunner
   private let loop: any EventLoop
+  private var postponed: [(inout ServiceAddressHost, Instant) -> Void] = []
+  /// While this is set, the host learns of no address, so it runs no check and claims nothing.
+  var isPaused = false {
+    didSet { while !isPaused, !postponed.isEmpty { runtime.update(postponed.removeFirst()) } }
+  }
 
   /// Nil if this node is not configured to hold service addresses.
   init?(
@@ -57,13 +63,17 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
     }
   }
 
-  func update(_ entries: [ServiceAddressEntry]) { runtime.update { $0.update(entries, at: $1) } }
-
-  func perform(_ action: ServiceAddressAction) {
-    runtime.update { $0.perform(action.action, on: action.address, at: $1) }
+  private func submit(_ change: @escaping (inout ServiceAddressHost, Instant) -> Void) {
+    if isPaused { postponed.append(change) } else { runtime.update(change) }
   }
 
-  func receive(_ update: BalancerUpdate) { runtime.update { $0.receive(update, at: $1) } }
+  func update(_ entries: [ServiceAddressEntry]) { submit { $0.update(entries, at: $1) } }
+
+  func perform(_ action: ServiceAddressAction) {
+    submit { $0.perform(action.action, on: action.address, at: $1) }
+  }
+
+  func receive(_ update: BalancerUpdate) { submit { $0.receive(update, at: $1) } }
 
   func setNoticeRecipients(_ recipients: ReleaseNoticeRecipients) {
     runtime.setNoticeRecipients(recipients)

@@ -12,10 +12,16 @@ public struct ServiceAddressTable: Sendable {
   public private(set) var entries = SortedMap<IPAddress, ServiceAddressEntry>()
   /// Nodes that must not be assigned any service address.
   public private(set) var drained: [NodeID] = []
-  /// A hash of the whole table. Cached, because it is read more often than the table changes.
-  public private(set) var stateHash: UInt64 = 0
+  /// A hash of the whole table.
+  public var stateHash: UInt64 { itemHash &+ lastToken }
+  /// Cached, because it is read more often than the table changes.
+  private var itemHash: UInt64 = 0
+  /// The highest fencing token of any address, so that it outlives an address's removal.
+  private var lastToken: UInt64 = 0
   /// Whether `FeatureLevel.boundedWork` is active.
   var isIncremental = false { didSet { rehash() } }
+  /// Whether `FeatureLevel.timedTokens` is active.
+  var hasTimedTokens = false
 
   init() { rehash() }
 
@@ -23,10 +29,34 @@ public struct ServiceAddressTable: Sendable {
     _ operation: ServiceAddressOperation, at index: LogIndex, time: LogTime
   ) -> CommandResult.Outcome {
     let item = operation.changedAddress
-    let others = stateHash &- hash(of: item)
+    let others = itemHash &- hash(of: item)
     let outcome = execute(operation, at: index, time: time)
-    if isIncremental { stateHash = others &+ hash(of: item) } else { rehash() }
+    if hasTimedTokens, let item, entries[item]?.hold?.number == index.number {
+      issueToken(for: item, operation, at: index, time: time)
+    }
+    if isIncremental { itemHash = others &+ hash(of: item) } else { rehash() }
     return outcome
+  }
+
+  /// The fencing token of an assignment or forced pin at `time`, or nil below feature level 7.
+  /// Log indexes repeat after a restore, a recovery or a rollback, but the time does not.
+  package func nextToken(at index: LogIndex, time: LogTime) -> UInt64? {
+    guard hasTimedTokens else { return nil }
+    let clock = time.milliseconds < Limits.timedToken / 1000 ? time.milliseconds * 1000 : 0
+    return max(lastToken + 1, index.number + 1, clock)
+  }
+
+  private mutating func issueToken(
+    for address: IPAddress, _ operation: ServiceAddressOperation, at index: LogIndex, time: LogTime
+  ) {
+    if case .pin(_, .adopt(_, let next, _)) = operation, let forced = next.pinToken,
+      forced < Limits.timedToken
+    {
+      lastToken = max(lastToken, forced)
+    }
+    let token = nextToken(at: index, time: time)
+    lastToken = token ?? lastToken
+    _ = entries.update(address) { $0.hold?.token = token }
   }
 
   private mutating func execute(
@@ -171,7 +201,7 @@ public struct ServiceAddressTable: Sendable {
   }
 
   mutating func rehash() {
-    stateHash =
+    itemHash =
       isIncremental
       ? entries.keys.reduce(hash(of: nil)) { $0 &+ hash(of: $1) }
       : StateHash.of(seed: 32) { writer in forEachItem { $0(&writer) } }
@@ -204,7 +234,8 @@ extension ServiceAddressTable: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.services
   static let version: UInt8 = 1
 
-  /// The number of snapshot items: one for the list of drained nodes, plus one per service address.
+  /// The number of snapshot items: one for the drained nodes and the last token, plus one per
+  /// service address.
   var itemCount: Int { 1 + entries.count }
 
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {
@@ -212,6 +243,7 @@ extension ServiceAddressTable: ReplicatedMetadataTable {
       $0.write(false)
       $0.write(UInt32(drained.count))
       for node in drained { $0.write(node.number) }
+      if lastToken > 0 { $0.write(lastToken) }
     }
     for entry in entries.values {
       body {
@@ -229,6 +261,8 @@ extension ServiceAddressTable: ReplicatedMetadataTable {
       for _ in 0..<(try reader.readCount(limit: Limits.drainedNodes)) {
         drained.append(NodeID(try reader.readUInt64()))
       }
+      if reader.remaining > 0 { lastToken = try reader.readUInt64() }
+      guard lastToken < 1 << 53 else { throw .inconsistent("the last fencing token") }
       return
     }
     let entry = try ServiceAddressEntry(from: &reader)

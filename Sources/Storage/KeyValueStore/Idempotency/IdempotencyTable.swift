@@ -79,7 +79,7 @@ struct IdempotencyTable: ReplicatedMetadataTable {
     return owner != user
   }
 
-  mutating func deduplicate(
+  func deduplicate(
     _ key: IdempotencyKey, revision: Revision, for user: String?, at level: FeatureLevel
   ) -> DeduplicationResult {
     func reject(_ rejection: StoreRejection) -> DeduplicationResult {

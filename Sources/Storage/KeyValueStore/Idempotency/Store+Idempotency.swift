@@ -1,5 +1,5 @@
 internal import BinaryCodec
-internal import ClientProtocol
+package import ClientProtocol
 internal import RaftTypes
 
 extension Store {
@@ -28,6 +28,40 @@ extension Store {
       contents.idempotency.cache(result, for: key, of: command.caller?.name)
       return result
     }
+  }
+
+  /// What is known of an earlier attempt of a write.
+  package enum EarlierAttempt: Sendable {
+    case notApplied
+    case applied(CommandResult)
+    /// The result is no longer stored, or the caller may no longer see it.
+    case unknown
+  }
+
+  /// Looks up the sequence number and idempotency key of `command`, without a log entry.
+  package func earlierAttempt(of command: Command) -> EarlierAttempt {
+    let user = command.caller?.name
+    var sessions = contents.sessions
+    var found: CommandResult?
+    if let stamp = command.stamp,
+      case .respond(let result) = sessions.deduplicate(
+        stamp, at: appliedTime, revision: revision, for: user)
+    {
+      found = result
+    } else if let key = command.key,
+      case .respond(let result) = contents.idempotency.deduplicate(
+        key, revision: revision, for: user, at: level)
+    {
+      found = result
+    }
+    guard let found else { return .notApplied }
+    guard case .refused(let rejection) = found.outcome else {
+      let isDenied = contents.auth.isEnabled && contents.rejection(of: command) != nil
+      return isDenied ? .unknown : .applied(found)
+    }
+    if case .staleSequence = rejection { return .unknown }
+    if case .answerForgotten = rejection { return .unknown }
+    return rejection == .sessionExpired ? .unknown : .notApplied
   }
 
   private mutating func executeCheckingLock(_ command: Command) -> CommandResult {

@@ -34,7 +34,7 @@ struct RestoredStoreBuilder: ~Copyable, Sendable {
       throw .unknown("snapshot version", value: UInt64(version))
     }
     let level = version == SnapshotFormat.version ? FeatureLevel(try reader.readUInt8()) : .first
-    guard level <= .newest else { throw .unknown("snapshot version", value: UInt64(level.number)) }
+    guard level <= .newest else { throw .unknown("feature level", value: UInt64(level.number)) }
     let revision = Revision(try reader.readUInt64())
     let compacted = Revision(try reader.readUInt64())
     let index = LogIndex(try reader.readUInt64())

@@ -67,6 +67,8 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
         throw .damaged(what)
       } catch .unknown("snapshot version", let value) {
         throw .unknownVersion(UInt8(truncatingIfNeeded: value))
+      } catch .unknown("feature level", let value) {
+        throw .unknownLevel(UInt8(truncatingIfNeeded: value))
       } catch {
         throw .damaged("\(error)")
       }

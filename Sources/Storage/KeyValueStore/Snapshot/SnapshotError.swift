@@ -5,6 +5,8 @@ public enum SnapshotError: Error, Equatable, Sendable {
   case damaged(String)
   /// The snapshot was written by a newer release.
   case unknownVersion(UInt8)
+  /// The state is at a feature level that this build does not support.
+  case unknownLevel(UInt8)
   /// The chunks end before the snapshot does.
   case truncated
   /// There is extra data after the end of the snapshot.
@@ -19,6 +21,7 @@ extension SnapshotError: CustomStringConvertible {
     switch self {
     case .damaged(let finding): finding
     case .unknownVersion(let version): "format version \(version) needs a newer binary"
+    case .unknownLevel(let level): "feature level \(level) needs a newer binary"
     case .truncated: "the data is truncated"
     case .trailing: "unexpected data after the end"
     case .hashMismatch(let expected, let actual):

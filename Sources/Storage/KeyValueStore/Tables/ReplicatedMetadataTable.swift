@@ -53,6 +53,7 @@ extension StoreView {
     guard level >= .boundedWork else { return }
     auth.isIncremental = true
     services.isIncremental = true
+    services.hasTimedTokens = level >= .timedTokens
     deletions.isIncremental = true
   }
 

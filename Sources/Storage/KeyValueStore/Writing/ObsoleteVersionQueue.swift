@@ -59,6 +59,20 @@ struct ObsoleteVersionQueue: Sendable {
     return sum
   }
 
+  /// When a superseded version can be dropped, and the memory that it and its tombstone take.
+  func supersededVersion(at position: Int) -> (dueAt: UInt64, memory: Int)? {
+    guard position < superseded.count, let item = superseded[position] else { return nil }
+    let overhead = Limits.versionOverheadBytes
+    let tombstone = item.record.isTombstone ? item.record.byteCount + overhead : 0
+    return (item.dueAt, (item.record.superseded?.byteCount ?? 0) + overhead + tombstone)
+  }
+
+  /// The share of the superseded versions that a compaction to `revision` drops.
+  func fraction(dueThrough revision: UInt64) -> Double {
+    let due = (0..<superseded.count).prefixCount { superseded[$0]?.dueAt ?? 0 <= revision }
+    return Double(due) / Double(max(1, superseded.count))
+  }
+
   /// Enqueues the version that `record` superseded.
   mutating func append(supersededBy record: VersionRecord) {
     superseded.append(ObsoleteVersion(record: record, target: .superseded))

@@ -13,14 +13,19 @@ extension Store {
   /// Revisions stay below 2^53, as JavaScript clients require.
   /// - Parameter second: the current Unix time, which must be the same on every node.
   public mutating func resume(at second: UInt32) {
+    contents.revision = Self.resumedRevision(at: second, after: contents.revision)
+    contents.compacted = contents.revision
+  }
+
+  /// The revision that `resume` chooses for a store at `revision`.
+  package static func resumedRevision(at second: UInt32, after revision: Revision) -> Revision {
     let first = UInt64(second) * Limits.revisionsPerSecond
-    let current = contents.revision.number
+    let current = revision.number
     // If the revision is already at or above the time-based value, because a clock is or was wrong,
     // round it up to the next multiple of `Limits.revisionJump` instead.
     let jump = Limits.revisionJump
     let (later, overflow) = (current / jump + 1).multipliedReportingOverflow(by: jump)
-    contents.revision = Revision(first > current ? first : overflow ? current : later)
-    contents.compacted = contents.revision
+    return Revision(first > current ? first : overflow ? current : later)
   }
 
   /// Whether `revision` may have been issued before a restore and be missing from this history.

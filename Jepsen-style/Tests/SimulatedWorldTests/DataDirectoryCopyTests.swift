@@ -8,7 +8,7 @@ import WriteAheadLog
 @testable import SimulatedWorld
 
 @Suite("Old copies of a node's directory")
-struct DataDirectoryBackupTests {
+struct DataDirectoryCopyTests {
   // Returns a fault-free cluster that has run for three seconds. Each node's directory was backed
   // up at startup.
   private func world(nodes: Int = 3) throws -> SimulatedCluster {
@@ -43,7 +43,7 @@ struct DataDirectoryBackupTests {
     let leader = try #require(world.leader)
     let term = leader.process?.view.term
     let follower = try #require(world.nodes.last { $0 !== leader })
-    #expect(world.restoreBackup(follower))
+    #expect(world.restoreOldCopy(follower))
     #expect(follower.synced.index < leader.logEnd.index)
     world.isSafetyPhase = false
     world.mayCampaign = false
@@ -56,12 +56,12 @@ struct DataDirectoryBackupTests {
   func rejected() throws {
     let three = try world()
     let leader = try #require(three.leader)
-    #expect(!three.restoreBackup(leader))
+    #expect(!three.restoreOldCopy(leader))
     let others = three.nodes.filter { $0 !== leader }
     // With one follower down, each remaining node may hold entries that the quorum depends on.
     three.crash(others[0], .process)
-    #expect(!three.restoreBackup(others[1]))
+    #expect(!three.restoreOldCopy(others[1]))
     let two = try world(nodes: 2)
-    #expect(two.nodes.allSatisfy { !two.restoreBackup($0) })
+    #expect(two.nodes.allSatisfy { !two.restoreOldCopy($0) })
   }
 }

@@ -1,8 +1,7 @@
-package import AdminSupport
+package import CommandFailures
 internal import Determinism
-internal import PosixStorage
-internal import RaftTypes
-internal import WriteAheadLog
+package import RaftTypes
+package import WriteAheadLog
 
 /// Decides how to resume an interrupted `kvctl recover apply`.
 ///
@@ -14,10 +13,10 @@ package struct RecoveryResumePlanner {
   /// The active and staged data in one data directory passed to `kvctl recover apply`.
   package struct DataDirectoryState: Equatable {
     let directory: String
-    let node: NodeID
+    package let node: NodeID
     /// The cluster ID of the data that the node currently uses, or nil if that data is partway
     /// through being replaced by the staged data.
-    let cluster: ClusterID?
+    package let cluster: ClusterID?
     /// The descriptor of the staged data, or nil if there is none.
     let prepared: SnapshotDescriptor?
   }
@@ -37,6 +36,13 @@ package struct RecoveryResumePlanner {
     guard let decided = directories.compactMap(\.prepared).first else { return .restart }
     let staged = directories.filter { $0.prepared != nil }
     guard staged.allSatisfy({ $0.prepared == decided }) else {
+      // A repeated command that is interrupted too leaves data of both attempts. Each must show
+      // that it has replaced nothing.
+      let isUntouched = staged.compactMap(\.prepared).allSatisfy { attempt in
+        attempt.membership.members.keys.allSatisfy { id in directories.contains { $0.node == id } }
+          && directories.allSatisfy { $0.cluster?.epoch == attempt.cluster.epoch - 1 }
+      }
+      if isUntouched { return .restart }
       throw CommandFailure(
         "the directories were prepared by different recoveries; specify directories from "
           + "only one recovery")
@@ -70,8 +76,7 @@ package struct RecoveryResumePlanner {
 
 extension RecoveryResumePlanner.DataDirectoryState {
   /// Reads the identities of the active and staged data in `directory`.
-  package init(reading directory: String) throws(CommandFailure) {
-    let files = PosixFileSystem(root: directory)
+  package init(reading directory: String, on files: some FileSystem) throws(CommandFailure) {
     do throws(LogError) {
       let change = try RecoveryEpochMigration.found(on: files)
       let prepared = try change?.snapshot()

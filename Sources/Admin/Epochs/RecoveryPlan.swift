@@ -1,4 +1,4 @@
-package import AdminSupport
+package import CommandFailures
 internal import Determinism
 package import RaftTypes
 package import WriteAheadLog
@@ -53,8 +53,9 @@ package struct RecoveryPlan: Equatable {
 
   /// The voters whose disks are missing or may lack entries that they acknowledged.
   package var lostVoters: [NodeID] {
-    let voterSets = Set(membership.voters + (membership.outgoing ?? []))
-    return voterSets.sorted().filter { id in
+    let voterSets = Self.voterSets(of: membership)
+    return membership.members.keys.filter { id in voterSets.contains { $0.contains(id) } }.filter {
+      id in
       !copies.contains { copy in membership.members[id].map(copy.hasCompleteLog) ?? false }
     }
   }

@@ -1,5 +1,4 @@
-package import AdminSupport
-internal import Glibc
+package import CommandFailures
 
 /// Identifies one restore of a snapshot, such as `64b5f1a2-9c0d1e2f`: the ID's creation time in
 /// seconds and a random nonce. All nodes of a restored cluster use the same ID.
@@ -16,7 +15,7 @@ package struct RestoreID: Hashable {
   /// The number of characters in `text`.
   package static let length = 17
 
-  init(second: UInt32, nonce: UInt32) {
+  package init(second: UInt32, nonce: UInt32) {
     self.second = second
     self.nonce = nonce
   }
@@ -48,11 +47,11 @@ package struct RestoreID: Hashable {
 
 extension RestoreID {
   /// Parses `text` and throws if the ID is invalid or expired. Generates a new ID if `text` is nil.
-  package static func validOrNew(_ text: String?) throws(CommandFailure) -> RestoreID {
-    let now = UInt32(clamping: time(nil))
-    guard let text else {
-      return RestoreID(second: now, nonce: .random(in: .min ... .max))
-    }
+  /// - Parameter now: The current Unix time in seconds.
+  package static func validOrNew(_ text: String?, at now: UInt32, nonce: UInt32)
+    throws(CommandFailure) -> RestoreID
+  {
+    guard let text else { return RestoreID(second: now, nonce: nonce) }
     guard let id = RestoreID(text) else {
       throw CommandFailure(
         "--restore-id is invalid: copy it from the output of the first node's restore",

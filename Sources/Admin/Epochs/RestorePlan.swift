@@ -1,6 +1,5 @@
-package import AdminSupport
+package import CommandFailures
 internal import Determinism
-internal import KeyValueClient
 package import RaftTypes
 internal import WriteAheadLog
 
@@ -22,8 +21,9 @@ package struct RestorePlan: Equatable {
     case new
   }
 
+  /// - Parameter members: In ascending order of ID.
   package init(
-    _ snapshot: SnapshotDescriptor, _ members: MemberList, _ id: RestoreID,
+    _ snapshot: SnapshotDescriptor, _ members: [MemberEndpoints], _ id: RestoreID,
     as identity: ClusterIDPolicy
   ) throws(CommandFailure) {
     let old = snapshot.cluster
@@ -32,7 +32,8 @@ package struct RestorePlan: Equatable {
       old.number, old.epoch, snapshot.position.term.number, snapshot.position.index.number,
       snapshot.stateHash,
     ] { hasher.add(number) }
-    for byte in members.text.utf8 { hasher.add(UInt64(byte)) }
+    let list = members.map { "\($0.id.number)=\($0.peerAddress)/\($0.clientAddress)" }
+    for byte in list.joined(separator: ",").utf8 { hasher.add(UInt64(byte)) }
     let cluster: ClusterID
     switch identity {
     case .later(let epoch):
@@ -55,27 +56,11 @@ package struct RestorePlan: Equatable {
     descriptor = SnapshotDescriptor(
       position: snapshot.position, logTime: snapshot.logTime,
       membership: Membership(
-        voters: members.members.map { member in
+        voters: members.map { member in
           Member(
-            id: NodeID(member.id), incarnation: DiskIncarnation(hasher.derive(for: member.id)),
-            peerAddress: member.peer.description, clientAddress: member.client.description)
+            id: member.id, incarnation: DiskIncarnation(hasher.derive(for: member.id.number)),
+            peerAddress: member.peerAddress, clientAddress: member.clientAddress)
         }), cluster: cluster, stateHash: snapshot.stateHash)
-  }
-
-  /// Returns a copy of the snapshot descriptor with the given state hash. A restore needs this
-  /// after advancing the store's revision, which changes the hash.
-  func descriptor(of stateHash: UInt64) -> SnapshotDescriptor {
-    SnapshotDescriptor(
-      position: descriptor.position, logTime: descriptor.logTime,
-      membership: descriptor.membership, cluster: descriptor.cluster, stateHash: stateHash)
-  }
-
-  /// Returns the disk identity of node `id`, or nil if that node is not a member.
-  func disk(of id: UInt64) -> DiskIdentity? {
-    descriptor.membership.members[NodeID(id)].map { member in
-      DiskIdentity(
-        cluster: descriptor.cluster, node: member.id, incarnation: member.incarnation)
-    }
   }
 }
 

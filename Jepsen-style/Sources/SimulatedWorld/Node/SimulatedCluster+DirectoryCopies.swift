@@ -6,7 +6,7 @@ internal import Replica
 internal import SimulatedStorage
 
 /// A copy of a node's data directory taken at startup, with its durable state at that time.
-struct DataDirectoryBackup {
+struct DataDirectoryCopy {
   let files: DirectoryCopy
   let incarnation: DiskIncarnation
   let synced: LogPosition
@@ -21,29 +21,29 @@ struct DataDirectoryBackup {
 // - No candidate can still win a term in which the restored node may have voted.
 extension SimulatedCluster {
   /// Occasionally copies the node's data directory at startup.
-  func takeBackup(of node: SimulatedNode) {
+  func copyDirectory(of node: SimulatedNode) {
     guard parameters.weights.hasOldCopies || parameters.keepsLeader,
       node.disk.files.allSatisfy({ $0.inode.corruptSectors.isEmpty }),
-      node.backup?.incarnation != node.incarnation || diskRandom.chance(1, in: 3)
+      node.oldCopy?.incarnation != node.incarnation || diskRandom.chance(1, in: 3)
     else { return }
-    node.backup = DataDirectoryBackup(
+    node.oldCopy = DataDirectoryCopy(
       files: node.disk.directoryCopy(), incarnation: node.incarnation, synced: node.synced,
       hardState: node.hardState)
   }
 
-  /// Stops the node, restores its backup and restarts it. Returns false if there is no backup or
+  /// Stops the node, restores its copy and restarts it. Returns false if there is no copy or
   /// the rollback would be unsafe.
-  func restoreBackup(_ node: SimulatedNode) -> Bool {
-    guard let backup = node.backup, backup.incarnation == node.incarnation, canRollBack(node) else {
+  func restoreOldCopy(_ node: SimulatedNode) -> Bool {
+    guard let copy = node.oldCopy, copy.incarnation == node.incarnation, canRollBack(node) else {
       return false
     }
     crash(node, .process)
     // Count the newest snapshot as part of the log, because acknowledging a snapshot acknowledges
     // every entry that it covers.
     let logEnd = max(node.synced, RecoverableDiskContents(node.disk).snapshots.last ?? .origin)
-    note("\(node.id)", "goes back from \(logEnd) to \(backup.synced), \(backup.hardState)")
-    node.disk.replaceFiles(by: backup.files)
-    node.rollBack(to: backup, from: logEnd)
+    note("\(node.id)", "goes back from \(logEnd) to \(copy.synced), \(copy.hardState)")
+    node.disk.replaceFiles(by: copy.files)
+    node.rollBack(to: copy, from: logEnd)
     schedule(.start(node.nodeIndex), in: diskRandom.span(from: .zero, to: .milliseconds(200)))
     return true
   }
@@ -59,8 +59,8 @@ extension SimulatedCluster {
     return nodes.allSatisfy { other in
       if other === node { return true }
       guard membership.isVoter(other.id) else {
-        // Do not restore the backup while a removed node still considers itself a voter. If the
-        // backup predates the removal, the removed node and the restored node could form a majority
+        // Do not restore the copy while a removed node still considers itself a voter. If the
+        // copy predates the removal, the removed node and the restored node could form a majority
         // of the old configuration.
         guard !other.considersItselfVoter else { return false }
         return other.hardState.term >= core.term || !other.hasKnownMembers

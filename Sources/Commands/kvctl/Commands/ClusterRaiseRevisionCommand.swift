@@ -1,0 +1,43 @@
+internal import ArgumentParser
+internal import ClientProtocol
+internal import ClusterAdmin
+internal import Glibc
+internal import KeyValueClient
+internal import KeyValueStore
+
+struct ClusterRaiseRevisionCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "raise-revision",
+    abstract: "Raise the revision above all that were issued before a rollback.",
+    discussion: """
+      A cluster whose disks were reverted issues revisions again that clients may still hold as \
+      fencing tokens, write conditions or watch positions. As a restore does, this command \
+      continues at the Unix time in microseconds, and discards the MVCC history. Keys are not \
+      affected. It ends the condition rolled_back.
+
+      Examples:
+        kvctl cluster raise-revision
+      """)
+
+  @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
+
+  func run() async throws {
+    let client = try connection.client(dialer: Dialer())
+    let nodes = try await client.status().nodes
+    let current = nodes.map(\.revision).max() ?? Revision(0)
+    // A node names the revision that its backups call for, in case this clock is behind them.
+    let required = nodes.flatMap(\.conditions).filter { $0.code == .rolledBack }
+      .flatMap { $0.message.split(separator: " ").compactMap { UInt64($0) } }
+    // A repetition must stay near the clock, or a raise after a later rollback would fall short.
+    let (now, reached) = (UInt32(clamping: time(nil)), UInt32(clamping: current.number / 1_000_000))
+    let second = (now..<now + 60).contains(reached) ? reached + 1 : now
+    let byClock = Store.resumedRevision(at: second, after: current)
+    let target = required.reduce(byClock.number, max)
+    try await client.raiseRevision(to: Revision(target))
+    try Printer.print(
+      output.format == .json
+        ? #"{"previous":\#(current.number),"revision":\#(target)}"#
+        : "raised the revision from \(current.number) to \(target); earlier history is discarded")
+  }
+}
