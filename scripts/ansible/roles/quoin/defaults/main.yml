@@ -9,6 +9,12 @@ quoin_address: ""
 quoin_node_id: ""
 # Further arguments of `kvctl setup`, such as [--vip, 10.0.0.100, --balancer].
 quoin_options: []
+# The directory for backups, or none. By default a new machine gets /var/backups/quoin, and one that
+# is set up keeps its setting.
+quoin_backup: ""
+# Whether machines that have lost their data may found an empty cluster. Give it for one run only,
+# with --extra-vars: it fails on a machine that has data.
+quoin_reset: false
 # Keys of node.yaml, such as {history.keep: 48h}. A key that is removed here keeps its value.
 quoin_settings: {}
 # A file for `kvctl apply` on the control machine, and whether to remove what it does not list.

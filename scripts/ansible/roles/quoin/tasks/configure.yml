@@ -13,6 +13,8 @@
            '--secret', '/var/lib/quoin-ansible/secret']
           + (['--host', quoin_address] if quoin_address else [])
           + (['--node', quoin_node_id] if quoin_node_id else [])
+          + (['--backup', quoin_backup] if quoin_backup else [])
+          + (['--reset'] if quoin_reset | bool and not ansible_check_mode else [])
           + (['--dry-run'] if ansible_check_mode else [])
           + quoin_options + settings) | map('string') | list }}
   check_mode: false
