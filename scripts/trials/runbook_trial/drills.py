@@ -12,6 +12,7 @@ from collections.abc import Callable
 from backend_drill import BackendDrill
 from bird_drill import BirdDrill
 from cloud_drill import CloudDrill
+from copy_drill import CopyDrill
 from fault_drill import FaultDrill
 from fleet_drill import FleetDrill
 from guide_drill import GuideDrill
@@ -60,6 +61,7 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "cloud": lambda cluster, _: CloudDrill(cluster).run(),
     "pin": lambda cluster, _: PinDrill(cluster).run(),
     "fleet": lambda cluster, _: FleetDrill(cluster).run(),
+    "copies": lambda cluster, _: CopyDrill(cluster).run(),
     "guides": lambda cluster, _: GuideDrill(cluster).run(),
     "vault": lambda cluster, _: VaultDrill(cluster).run(),
     "kubernetes": lambda cluster, _: KubernetesDrill(cluster).run(),

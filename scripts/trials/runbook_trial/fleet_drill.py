@@ -71,6 +71,7 @@ class FleetDrill:
         self._play(changes=True)
         self._play(changes=False)
         self._play("--check", changes=False)
+        expect(n1.must("kvctl status"), "backups  on n1, n2, n3")
         n1.must("echo fleet-drill >pw && kvctl user add ann --role web --password-file pw")
         ca = "--cacert quoin-secret/tls.crt"
         body = json.dumps({"user": "ann", "password": "fleet-drill"})
@@ -172,7 +173,7 @@ class FleetDrill:
         n3.must("systemctl start quoin-kvnode && kvctl cluster wait --timeout 30s")
 
     def _refuse_to_found(self) -> None:
-        print("==> Empty founders found nothing while a member runs", flush=True)
+        print("==> Empty founders found nothing twice, or while a member runs", flush=True)
         n1, n2, n3 = self._nodes
         other = self._cluster.server
         line = "kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret"
@@ -183,25 +184,28 @@ class FleetDrill:
         other.must(f"dpkg --install quoin.deb && {line} --host 10.0.0.4 --node 4")
         n1.must("kvctl snapshot save /mnt/offsite/fleet.snap")
         self._on_all("systemctl stop quoin-kvnode && rm -r /var/lib/quoin/*")
+        rejected(n3, line, "volume is not mounted")
+        plain, line = line, f"{line} --reset"
         expect(n3.must(line), "run the same command on 10.0.0.1 and 10.0.0.2")
         rejected(n2, line.replace("2,10.0.0.3", "3,10.0.0.2"), "in the same order")
-        expect(n2.must(f"{line} -o json && {line} --dry-run"), '"waiting_for":["10.0.0.1"]')
+        expect(n2.must(f"{line} -o json && {plain} --dry-run"), '"waiting_for":["10.0.0.1"]')
         rejected(n1, line, "node 4 of an earlier one still runs")
         print("==> Nor while another cluster has the VIP", flush=True)
         n2.must("systemctl stop quoin-kvnode")
-        other.must("systemctl stop quoin-kvnode && rm -r /var/lib/quoin/* /etc/quoin/node.yaml")
-        other.must(f"kvctl setup --host 10.0.0.4 --vip {_NEW_VIP}")
+        other.must("systemctl stop quoin-kvnode && rm /etc/quoin/node.yaml")
+        other.must("rm -r /var/lib/quoin/* /var/backups/quoin/*")
+        other.must(f"kvctl setup --host 10.0.0.4 --vip {_NEW_VIP} --reset")
         n2.must("systemctl start quoin-kvnode")
         rejected(n1, line, f"responds at the VIP {_NEW_VIP}")
         print("==> A restore replaces a waiting founder", flush=True)
         n3.must("systemctl stop quoin-kvnode")
         other.must("systemctl stop quoin-kvnode")
         n1.must("umask 077 && cat quoin-secret/tls.crt quoin-secret/tls.key >ca.pem")
-        restore = "--restore /mnt/offsite/fleet.snap --ca ca.pem --ignore-running"
-        n1.must(f"kvctl setup --host 10.0.0.1 {restore}")
+        n1.must("kvctl setup --host 10.0.0.1 --restore /mnt/offsite/fleet.snap --ca ca.pem")
         for node in self._nodes:
-            node.must(line)
+            node.must(plain)
         n3.must("kvctl cluster wait --timeout 30s && kvctl get shop/item")
+        wait_until("the restored address", lambda: "serving" in n3.must("kvctl address ls -o json"))
 
     def _play(self, *options: str, changes: bool) -> None:
         if [count > 0 for count in self._playbook.run(*options)] != [changes] * 3:

@@ -3,16 +3,16 @@
 import difflib
 import pathlib
 
-from nspawn import Failed, Machine
+from nspawn import Failed, Machine, wait_until
 from runbook import expect, rejected
 from service_cluster import ServiceCluster
 
 _UNITS = "/etc/systemd/system"
 _CHANGES = "--unit web --balancer --networks 10.0.0.0/25,fd00::/64 --backup /srv/backups/quoin"
-# Everything that setup may change, except the contents of a node's data directory.
+# Everything that setup may change, except the files that a running node writes.
 _STATE = """
 cd / && find etc srv var/backups var/lib/quoin -path 'var/lib/quoin/n*/*' -prune \
-  -o -printf '%p %u %g %m %l\\n' | sort
+  -o -path 'var/backups/quoin/*' -type f -o -printf '%p %u %g %m %l\\n' | sort
 find etc -type f -exec md5sum {} + | sort -k2
 grep . proc/sys/net/ipv?/conf/*/forwarding proc/sys/net/ipv4/conf/all/accept_redirects
 grep -s . proc/sys/net/ipv6/conf/*/accept_ra proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal
@@ -55,6 +55,7 @@ class HostDrill:
         self._failed_reconfiguration()
         self._failed_join()
         self._failed_reset()
+        self._late_volume()
         self._policy()
         expect(self._n1.must("kvctl setup --vip 10.0.0.3"), "uses the VIP 10.0.0.3")
 
@@ -73,7 +74,7 @@ class HostDrill:
         self._expect_undone(self._n1, f"kvctl setup --host 10.0.0.1 {_CHANGES}", "lna")
         taken = "kvctl setup --host 10.0.0.1 --vip 10.0.0.2"
         self._expect_undone(self._n1, taken, "uses the VIP 10.0.0.2")
-        self._n1.must("rm /etc/quoin/node.yaml")
+        self._n1.must('rm /etc/quoin/node.yaml && test -z "$(ls /var/backups/quoin)"')
 
     def _interrupted_creation(self) -> None:
         print("==> An interrupted setup is undone", flush=True)
@@ -118,6 +119,23 @@ class HostDrill:
         self._expect_undone(self._n3, f"{join} --reset {_CHANGES}", "token is used up")
         self._n3.must("kvctl --timeout 20s get old")
         _remove_override(self._n3, override)
+
+    def _late_volume(self) -> None:
+        print("==> A node waits for its volume, and founds again only with --reset", flush=True)
+        machine, setup = self._n3, "kvctl setup --host 10.0.0.3"
+        machine.must(
+            "systemctl stop quoin-kvnode && mv /var/lib/quoin /srv/volume && "
+            "systemctl start quoin-kvnode"
+        )
+        rejected(machine, setup, "volume is not mounted")
+        expect(machine.must("journalctl -q -u quoin-kvnode -n 10"), "volume is not mounted")
+        machine.must("mount --bind /srv/volume /var/lib/quoin")
+        wait_until("the data", lambda: machine.run("kvctl get old").status == 0)
+        machine.must("systemctl stop quoin-kvnode && umount /var/lib/quoin")
+        machine.must("systemctl start quoin-kvnode")
+        expect(machine.must(f"{setup} --reset"), "the old backups are in", "a new cluster")
+        machine.must("kvctl put new 1 && kvctl restore /var/backups/quoin/old-*")
+        wait_until("a backup", lambda: machine.run("kvctl restore /var/backups/quoin").status == 0)
 
     def _policy(self) -> None:
         print("==> The package obeys policy-rc.d", flush=True)

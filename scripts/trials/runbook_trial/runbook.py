@@ -11,7 +11,7 @@ from testbed.transcript import Example, ExampleFailed, Page, Shell, as_displayed
 _GUIDES = (
     "OPERATIONS", "CA-ROTATION", "RESTORE", "TROUBLESHOOTING", "SECOND-SITE", "KEEPALIVED",
     "LOAD-BALANCING", "ROUTED-NETWORKS", "AUTOMATION", "VIRTUAL-IP", "ADDRESSES", "PINS", "APPLY",
-    "USERS", "BACKUPS",
+    "USERS", "BACKUPS", "ROLLBACKS", "REHEARSAL",
 )  # fmt: skip
 _PAGES = ("getting-started/INSTALL.md", *(f"guides/{name}.md" for name in _GUIDES))
 # Typed at every prompt.
@@ -86,6 +86,9 @@ class Runbook:
         if "FINGERPRINT" in command:
             found = next(line for line in self._printed if re.fullmatch(r"[0-9a-f]{64}", line))
             return command.replace("FINGERPRINT", found)
+        if "'TIME'" in command:
+            times = (re.search(r"--at ('.+')", line) for line in self._printed)
+            return command.replace("'TIME'", next(time[1] for time in times if time))
         start, token, rest = command.partition("TOKEN")
         if not token:
             return command
