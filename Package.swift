@@ -471,14 +471,6 @@ let testTargets: [Target] = [
   example("election", ["Determinism", "RaftCore", "RaftTypes"]),
   example("journal", ["PosixStorage", "RaftTypes", "WriteAheadLog"]),
   example("history", ["ClientProtocol", "KeyValueStore", "RaftTypes"]),
-  // Programs written against earlier releases. They use deprecated names on purpose.
-  .testTarget(
-    name: "ReleasedAPITests",
-    dependencies: (base + [
-      "ClientProtocol", "KeyValueStore", "KeyValueClient", "PosixStorage", "RaftCore",
-      "ServedStore", "TestTraits", "WriteAheadLog",
-    ]).map { .target(name: $0) },
-    swiftSettings: unoptimized + [.unsafeFlags(["-suppress-warnings"])]),
   tests("Jepsen-style/Tests/HistoriesTests", ["Determinism", "Histories"]),
   tests(
     "Jepsen-style/Tests/LiveClusterTests",

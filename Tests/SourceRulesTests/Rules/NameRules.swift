@@ -5,9 +5,8 @@ enum NameRules {
   /// The maximum length, in lines, of a type that shares a file with the file's main type.
   static let maxSecondaryTypeLines = 60
 
-  /// File names that need not match a type: those required by SwiftPM, and `Deprecated.swift`,
-  /// which holds type aliases.
-  private static let reservedNames = ["main", "Package", "Deprecated"]
+  /// File names that SwiftPM requires, and that need not match a type.
+  private static let reservedNames = ["main", "Package"]
 
   /// `Type.swift` must declare `Type`, and `Type+Topic.swift` must extend it. A plural name such as
   /// `Responses.swift` may declare several types with that suffix.
