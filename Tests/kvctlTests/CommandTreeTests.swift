@@ -128,7 +128,6 @@ final class CommandTreeTests {
       ("load --header --no-header", "not both"), ("address set web --interval 5", "5s or 5ms"),
       ("address add 10.0.0.9 --nodes ,", "--nodes is empty"),
       ("setup --set log.level=debug --set log.level=info", "twice"),
-      ("member promote 2 --wait-timeout 1s --patience 2s", "not both"),
       ("login 10.0.0.1 --endpoints 10.0.0.2", "only once"), ("login ann --user bob", "only once"),
       ("del --start a", "all keys from a on"), ("del --end a", "all keys before a"),
       ("del --start '' --end a", "--all"), ("del --start a --end ''", "--all"),

@@ -137,7 +137,7 @@ extension EndToEnd {
         try cluster.signal(frozen, SIGSTOP)
         for (verb, id) in [("demote", live), ("remove", live), ("remove", leader)] {
           let run = try await cluster.kvctl(
-            ["member", verb, "\(id)", "--patience", "3s"] + follower)
+            ["member", verb, "\(id)", "--wait-timeout", "3s"] + follower)
           try #require(run.errors.contains("node \(frozen) is down or behind"), "\(run.errors)")
           #expect(run.code != 0 && run.hasOneErrorLine)
         }

@@ -9,18 +9,7 @@ struct MembershipWaitOptions: ParsableArguments {
   @Flag(help: "Return once the change has started. Follow it with kvctl member ls.")
   var noWait = false
   @Option(help: ArgumentHelp("How long to wait for the change to complete.", valueName: "time"))
-  var waitTimeout = Self.defaultTimeout
-  /// The name of --wait-timeout up to release 0.3.0.
-  @Option(help: .hidden)
-  var patience: DurationArgument?
-
-  private static let defaultTimeout = DurationArgument(.seconds(600))
-
-  func validate() throws {
-    guard patience == nil || waitTimeout.duration == Self.defaultTimeout.duration else {
-      throw ValidationError("Specify --wait-timeout or --patience, not both.")
-    }
-  }
+  var waitTimeout = DurationArgument(.seconds(600))
 
   /// Shows progress until `node` reaches the status `goal`, then prints the result.
   func waitForMember(
@@ -30,7 +19,7 @@ struct MembershipWaitOptions: ParsableArguments {
       InterruptSignal.watch()
       var waiter = MembershipChangeWaiter(
         node: node, goal: goal, monitor: TerminalProgressMonitor())
-      try await waiter.wait(client, until: .now + (patience ?? waitTimeout).duration)
+      try await waiter.wait(client, until: .now + waitTimeout.duration)
     }
     if format == .json {
       let (membership, document) = try await client.membersDocument()
