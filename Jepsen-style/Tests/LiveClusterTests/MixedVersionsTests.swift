@@ -1,4 +1,3 @@
-import Glibc
 import TestTraits
 import Testing
 
@@ -7,21 +6,19 @@ import Testing
 @Suite(
   "Clusters of several versions", .realTime, .realClusters, .serialized, .timeLimit(.minutes(4)))
 struct MixedVersionsTests {
-  /// The last release, or all that are present if it is not among them.
-  static var newest: [ReleasedBinaries] {
-    ReleasedBinaries.all.first { $0.description == "7fc41384" }.map { [$0] } ?? ReleasedBinaries.all
-  }
-
   // `faultlab live` itself checks availability, data loss and final convergence.
   @Test(
     "upgrades and downgrades under load lose no acknowledged write in any version mix",
-    .enabled(
-      if: !ReleasedBinaries.all.isEmpty,
-      "needs released programs: name their folder in QUOIN_RELEASED"),
-    arguments: TestLength.choose(newest, long: ReleasedBinaries.all))
-  func combinations(of release: ReleasedBinaries) async throws {
+    ReleasedBinaries.arePresent)
+  func combinations() async throws {
     try await FaultTestDirectory.with { directory in
-      let other = try release.unpack("kvnode", into: directory.path)
+      let other = directory.path + "/released-kvnode"
+      // This needs several seconds of processor time, which it shares with other tests.
+      _ = try ExternalCommand.run(
+        [
+          "sh", "-c", #"xz --decompress --stdout "$0" >"$1" && chmod 755 "$1""#,
+          ReleasedBinaries.archive(of: "kvnode"), other,
+        ], timeoutSeconds: 120)
       let log = try await directory.runFaultTest([
         "--workload", "append", "--nemesis", "version", "--other-kvnode", other, "--seconds", "40",
       ])

@@ -7,12 +7,9 @@ import Testing
 @testable import Histories
 
 extension EndToEnd.ReleaseTests {
-  @Suite(
-    "1b4cc6d, level 4",
-    .enabled(if: ReleaseFixture.level4.isPresent, ReleaseFixture.level4.skipReason))
+  @Suite("1b4cc6d, level 4")
   struct Level4Tests {
     private let release = ReleaseFixture.level4
-    private let root = ReleaseFixture.root
     private let early = ReleaseFixture.Objects(
       name: "early", lease: 1_688_007_783_779_701, firstVersion: 1202, count: 5,
       addition: ("same", 1204))
@@ -20,13 +17,9 @@ extension EndToEnd.ReleaseTests {
       name: "late", lease: 7_114_492_075_111_203, firstVersion: 2407, count: 5,
       addition: ("same", 2409))
 
-    @Test("its clients and scripts get compatible responses")
-    func contract() async throws { try await release.checkContract(steps: 157) }
-
     @Test("its data opens whole: keys, history, users, leases, idempotency keys, addresses")
     func data() async throws {
       try await Cluster.use(starting: false) { cluster in
-        cluster.logIn(root)
         try await release.openData(in: cluster)
         #expect(try await cluster.client.put("after", "x").revision == Revision(2412))
         for objects in [early, late] { try await release.expectHistory(of: objects, in: cluster) }
@@ -45,7 +38,7 @@ extension EndToEnd.ReleaseTests {
     @Test("its snapshot restores")
     func snapshot() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
-        cluster.logIn(root)
+        cluster.logIn(ReleaseFixture.root)
         try await cluster.restore(release.directory + "/before.snap")
         #expect(try await cluster.ctl("ls", "--count").output == "1205\n")
         try await expect([early], in: cluster)
@@ -55,37 +48,11 @@ extension EndToEnd.ReleaseTests {
     @Test("its backup directory restores, to its end and to a point in time")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
+        cluster.logIn(ReleaseFixture.root)
         try await release.restoreBackups(
           in: cluster, newest: "2,410 keys at revision 2411,",
           earlier: ("2026-12-26 19:13:30Z", "1,205 keys at revision 1206,"))
         try await expect([early, late], in: cluster)
-      }
-    }
-
-    @Test("a rolling upgrade and a rollback with TLS and authentication fail no request")
-    func upgrade() async throws {
-      try await Cluster.use(starting: false) { cluster in
-        let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(cluster, from: release)
-        #expect(try await cluster.client.status().level == FeatureLevel(4))
-        // The release also reads the level 4 entries and snapshots that this build has written.
-        let added = try await cluster.ctl(
-          "balancer", "add", "shop", "10.77.0.101:80", "--backends", "10.77.0.4:81")
-        #expect(added.code == 0, "\(added.errors)")
-        let counted = try await writer.put("u-before", "x").revision
-        for id in cluster.ids { try await upgrade.restart(id, as: upgrade.kvnode) }
-        try await cluster.waitForConvergence()
-        #expect(try await cluster.client.serviceAddresses().addresses.map(\.name) == ["shop"])
-        #expect(try await writer.put("u-after", "x").revision.number == counted.number + 1)
-        let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
-        #expect(denied?.code == .permissionDenied)
-        for id in cluster.ids { try await upgrade.restart(id, as: nil) }
-        let addUnit = [
-          "address", "add", "10.77.0.102", "--unit", "db", "--check", "tcp://127.0.0.1:5432",
-        ]
-        let early = try await cluster.kvctl(addUnit + cluster.clientFlags)
-        #expect(early.errors.contains("needs feature level 5"), "\(early.errors)")
-        try await upgrade.raiseLevel()
-        #expect(try await cluster.kvctl(addUnit + cluster.clientFlags).code == 0)
       }
     }
 

@@ -7,9 +7,7 @@ import Testing
 @testable import Histories
 
 extension EndToEnd.ReleaseTests {
-  @Suite(
-    "7fc41384, level 5",
-    .enabled(if: ReleaseFixture.level5.isPresent, ReleaseFixture.level5.skipReason))
+  @Suite("7fc41384, level 5")
   struct Level5Tests {
     private let release = ReleaseFixture.level5
     private let early = ReleaseFixture.Objects(
@@ -19,13 +17,9 @@ extension EndToEnd.ReleaseTests {
       name: "late", lease: 2_229_026_811_361_673, firstVersion: 2409, count: 15,
       addition: ("8501", 2412))
 
-    @Test("its clients and scripts get compatible responses")
-    func contract() async throws { try await release.checkContract(steps: 165) }
-
     @Test("its data opens whole: keys, history, users, leases, idempotency keys, balancers")
     func data() async throws {
       try await Cluster.use(starting: false) { cluster in
-        cluster.logIn(ReleaseFixture.root)
         try await release.openData(in: cluster)
         #expect(try await cluster.client.put("after", "x").revision == Revision(2416))
         for objects in [early, late] { try await release.expectHistory(of: objects, in: cluster) }
@@ -48,28 +42,11 @@ extension EndToEnd.ReleaseTests {
     @Test("its backup directory restores, to its end and to a point in time")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
+        cluster.logIn(ReleaseFixture.root)
         try await release.restoreBackups(
           in: cluster, newest: "2,384 keys at revision 2415,",
           earlier: ("2027-01-03 08:05:01Z", "1,192 keys at revision 1208,"))
         try await expect([early, late], in: cluster)
-      }
-    }
-
-    @Test(
-      "a secure rolling upgrade and a rollback fail no request, and keep a pin and a balancer",
-      .enabled(if: NetworkHost.isSupported, NetworkHost.skipReason))
-    func upgrade() async throws {
-      try await Cluster.use(starting: false) { cluster in
-        let hosts = try await AddressHosts(of: cluster)
-        let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(
-          cluster, from: release, on: hosts)
-        #expect(try await cluster.client.status().level == release.level)
-        try await upgrade.raiseLevel()
-        try await hosts.expectServing()
-        try await hosts.unpinAndMove()
-        try await writer.put("u-after", "x")
-        let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
-        #expect(denied?.code == .permissionDenied)
       }
     }
 

@@ -2,26 +2,27 @@ import ClientProtocol
 import ClusterHarness
 import KeyValueClient
 import RaftTypes
+import TestTraits
 import Testing
 
 @testable import Histories
 
 extension EndToEnd.ReleaseTests {
-  @Suite(
-    "341ddb09, level 6",
-    .enabled(if: ReleaseFixture.level6.isPresent, ReleaseFixture.level6.skipReason))
+  @Suite("341ddb09, level 6")
   struct Level6Tests {
     private let release = ReleaseFixture.level6
 
-    @Test("its clients and scripts get compatible responses", arguments: [true, false])
-    func contract(atOwnLevel: Bool) async throws {
-      try await release.checkContract(steps: 165, atOwnLevel: atOwnLevel)
+    @Test("its clients and scripts get compatible responses")
+    func contract() async throws { try await release.checkContract(steps: 165, atOwnLevel: false) }
+
+    @Test("they also get them before the level is raised", ReleasedBinaries.arePresent)
+    func contractAtOwnLevel() async throws {
+      try await release.checkContract(steps: 165, atOwnLevel: true)
     }
 
     @Test("its data opens whole: keys, history, users, addresses, quotas")
     func data() async throws {
       try await Cluster.use(starting: false) { cluster in
-        cluster.logIn(ReleaseFixture.root)
         try await release.openData(in: cluster)
         #expect(
           try await cluster.ctl("get", "early-config", "--revision", "1202").output == "first")
@@ -34,28 +35,49 @@ extension EndToEnd.ReleaseTests {
       }
     }
 
-    @Test("its backup directory restores")
+    @Test("its snapshot restores")
+    func snapshot() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        cluster.logIn(ReleaseFixture.root)
+        try await cluster.restore(release.directory + "/before.snap")
+        #expect(try await cluster.ctl("ls", "--count").output == "1192\n")
+        #expect(try await cluster.ctl("quota", "ls").output.contains("early/"))
+      }
+    }
+
+    @Test("its backup directory restores, to its end and to a point in time")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         let newest = "2,384 keys at revision 2415,"
+        cluster.logIn(ReleaseFixture.root)
         try await release.restoreBackups(
-          in: cluster, newest: newest, earlier: ("2027-01-08 08:58:18Z", "keys at revision"))
+          in: cluster, newest: newest,
+          earlier: ("2027-01-08 08:57:55Z", "2,392 keys at revision 2408,"))
       }
     }
 
-    @Test("a secure rolling upgrade and a rollback fail no request")
+    @Test(
+      "a secure rolling upgrade and a rollback fail no request, and keep a pin and a balancer",
+      ReleasedBinaries.arePresent, .enabled(if: NetworkHost.isSupported, NetworkHost.skipReason))
     func upgrade() async throws {
       try await Cluster.use(starting: false) { cluster in
-        let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(cluster, from: release)
+        let hosts = try await AddressHosts(of: cluster)
+        let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(cluster, on: hosts)
         try await upgrade.raiseLevel()
+        try await hosts.expectServing()
+        try await hosts.unpinAndMove()
         try await writer.put("u-after", "x")
+        let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
+        #expect(denied?.code == .permissionDenied)
       }
     }
 
-    @Test("its nodes accept this client's TTLs, and its kvctl holds up the upgrade")
+    @Test(
+      "its nodes accept this client's TTLs, and its kvctl holds up the upgrade",
+      ReleasedBinaries.arePresent)
     func timeToLive() async throws {
       try await Cluster.use(starting: false) { cluster in
-        let upgrade = try await RollingUpgrade(cluster, from: release)
+        let upgrade = try await RollingUpgrade(cluster)
         try await upgrade.start()
         try await cluster.waitUntilServing()
         #expect(try await cluster.client.grantLease(.seconds(10)).timeToLive == 10_000)

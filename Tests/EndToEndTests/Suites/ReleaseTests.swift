@@ -9,14 +9,9 @@ extension EndToEnd {
 }
 
 extension EndToEnd.ReleaseTests {
-  @Suite(
-    "67a7e5d, level 1",
-    .enabled(if: ReleaseFixture.level1.isPresent, ReleaseFixture.level1.skipReason))
+  @Suite("67a7e5d, level 1")
   struct Level1Tests {
     private let release = ReleaseFixture.level1
-
-    @Test("its clients and scripts get compatible responses")
-    func contract() async throws { try await release.checkContract(steps: 84) }
 
     @Test("its data opens whole, with its history")
     func data() async throws {
@@ -34,47 +29,6 @@ extension EndToEnd.ReleaseTests {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
         try await cluster.restore(release.directory + "/before.snap")
         #expect(try await cluster.ctl("ls", "--count").output == "3043\n")
-      }
-    }
-
-    @Test("a rolling upgrade, a rollback and a second upgrade fail no request")
-    func upgrade() async throws {
-      try await Cluster.use(starting: false) { cluster in
-        let upgrade = try await RollingUpgrade(cluster, from: release)
-        try await upgrade.start()
-        try await upgrade.upgradeAndRollBack(writer: cluster.client(at: cluster.vip))
-        try await upgrade.raiseLevel()
-        let watch = try RawConnection(cluster.vip)
-        try watch.send("GET /v1/watch?prefix=job HTTP/1.0\r\nHost: localhost\r\n\r\n")
-        let lease = try RawConnection(cluster.vip)
-        let body = #"{"ttl":"10s"}"#
-        let head = "Host: localhost\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
-        try lease.send("POST /v1/leases HTTP/1.1\r\n\(head)\(body)")
-        let granted = try #require(try lease.reply())
-        let number = try #require(JSONFields(granted.text)["lease"], "\(granted.text)")
-        try lease.send(
-          "PUT /v1/kv/job?lease=\(number) HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx"
-        )
-        #expect(try lease.reply()?.status == 200)
-        try lease.send("DELETE /v1/leases/\(number) HTTP/1.1\r\nHost: localhost\r\n\r\n")
-        #expect(try lease.reply()?.status == 200)
-        #expect(try await cluster.client.get("job") == nil)
-        let seen = try watch.readText { $0.contains(#""type":"delete""#) }
-        #expect(seen.contains(#""type":"put""#))
-      }
-    }
-
-    @Test("a compaction on its nodes reports no revision that is already discarded")
-    func compactionOnReleasedNodes() async throws {
-      try await Cluster.use(nodes: 1, starting: false) { cluster in
-        try await RollingUpgrade(cluster, from: release).start()
-        try await cluster.waitUntilServing()
-        for value in 1...3 { try await cluster.client.put("key", "\(value)") }
-        let compacted = try await cluster.ctl("compact", "--keep", "1")
-        #expect(compacted.output == "history begins at revision 4\n", "\(compacted.errors)")
-        let longer = try await cluster.ctl("compact", "--keep", "3")
-        #expect(longer.code == 1 && longer.output.isEmpty, "\(longer.output)")
-        #expect(longer.errors.contains("oldest kept is 4"), "\(longer.errors)")
       }
     }
 
@@ -120,20 +74,59 @@ extension EndToEnd.ReleaseTests {
     }
   }
 
-  @Suite(
-    "d29a9eb, level 3",
-    .enabled(if: ReleaseFixture.level3.isPresent, ReleaseFixture.level3.skipReason))
+  @Suite("d29a9eb, level 2")
+  struct Level2Tests {
+    private let release = ReleaseFixture.level2
+
+    @Test("its data opens whole: keys, history, leases, counters, service addresses")
+    func data() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        try await release.openData(in: cluster)
+        #expect(try await cluster.client.put("after", "x").revision == Revision(134))
+        #expect(try await cluster.ctl("get", "late-config", "--revision", "130").output == "first")
+        try await expectObjects(count: 2, in: cluster)
+        #expect(try await cluster.client.status().level == release.level)
+      }
+    }
+
+    @Test("its snapshot restores")
+    func snapshot() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        try await cluster.restore(release.directory + "/before.snap")
+        #expect(try await cluster.ctl("ls", "--count").output == "63\n")
+        try await expectObjects(count: 1, in: cluster)
+      }
+    }
+
+    @Test("its backup directory restores, to its end and to a point in time")
+    func backups() async throws {
+      try await Cluster.use(nodes: 1, starting: false) { cluster in
+        try await release.restoreBackups(
+          in: cluster, newest: "125 keys at revision 133,",
+          earlier: ("2027-01-09 12:12:20Z", "63 keys at revision 68,"))
+        try await expectObjects(count: 2, in: cluster)
+      }
+    }
+
+    private func expectObjects(count: Int, in cluster: Cluster) async throws {
+      let objects = [(name: "early", lease: 137 as UInt64), (name: "late", lease: 281)][..<count]
+      #expect(try await cluster.client.serviceAddresses().addresses.count == count)
+      for (name, lease) in objects {
+        #expect(try await cluster.client.serviceAddresses().address(name).name == name)
+        #expect(try await cluster.client.get("\(name)-leased")?.lease?.number == lease)
+        #expect(try await cluster.client.get("\(name)-count")?.valueText == "5")
+      }
+    }
+  }
+
+  @Suite("d29a9eb, level 3")
   struct Level3Tests {
     private let release = ReleaseFixture.level3
     private let root = ReleaseFixture.root
 
-    @Test("its clients and scripts get compatible responses")
-    func contract() async throws { try await release.checkContract(steps: 145) }
-
     @Test("its data opens whole: keys, history, users, roles, leases, locks, service addresses")
     func data() async throws {
       try await Cluster.use(starting: false) { cluster in
-        cluster.logIn(root)
         try await release.openData(in: cluster)
         try await expectObjects(["early", "late"], in: cluster)
         for (key, revision) in [("early-config", "1502"), ("late-config", "3008")] {
@@ -161,21 +154,11 @@ extension EndToEnd.ReleaseTests {
     @Test("its backup directory restores, to its end and to a point in time")
     func backups() async throws {
       try await Cluster.use(nodes: 1, starting: false) { cluster in
+        cluster.logIn(root)
         try await release.restoreBackups(
           in: cluster, newest: "2,785 keys at revision 3013,",
           earlier: ("2026-12-25 11:36:53Z", "as of 2026-12-25 11:36:53 UTC"))
         try await expectObjects(["early", "late"], in: cluster)
-      }
-    }
-
-    @Test("a rolling upgrade and a rollback with TLS and authentication fail no request")
-    func upgrade() async throws {
-      try await Cluster.use(starting: false) { cluster in
-        let (upgrade, writer) = try await RollingUpgrade.secureRoundTrip(cluster, from: release)
-        try await upgrade.raiseLevel()
-        try await writer.put("u-after", "x")
-        let denied = await #expect(throws: ClientError.self) { try await writer.put("other", "x") }
-        #expect(denied?.code == .permissionDenied)
       }
     }
 

@@ -1,17 +1,17 @@
 import ClusterHarness
+import Glibc
 import KeyValueClient
 import Testing
 
 extension ReleaseFixture {
   /// Runs the release's contract against a new cluster of this build.
   /// - Parameter atOwnLevel: whether the cluster has the release's level instead of the newest.
-  func checkContract(steps count: Int, atOwnLevel: Bool = false) async throws {
+  func checkContract(steps count: Int, atOwnLevel: Bool) async throws {
     let contract = try APIContract(self)
     #expect(contract.steps.count == count)
     try await Cluster.use(starting: false) { cluster in
       let kvctl =
-        atOwnLevel
-        ? try await unpack("kvctl", into: cluster.scratch.path) : try ExecutablePaths.find().kvctl
+        atOwnLevel ? try await cluster.unpackReleased("kvctl") : try ExecutablePaths.find().kvctl
       let created = try await cluster.run(
         kvctl,
         [
@@ -34,19 +34,31 @@ extension ReleaseFixture {
 
   /// Starts this build on the release's data directories, and compares all keys.
   func openData(in cluster: Cluster) async throws {
-    try await unpackData(into: cluster.data)
-    // The data was recorded with different member addresses.
+    try await installData(in: cluster)
+    try await start(Array(cluster.ids), in: cluster)
+  }
+
+  /// Unpacks the data directories, and gives the members the cluster's addresses.
+  func installData(in cluster: Cluster) async throws {
+    try await unpackData(into: cluster.data, beside: cluster)
     let members = cluster.ids.map { "\($0)=\(cluster.peer($0))/\(cluster.endpoint($0))" }
     for id in cluster.ids {
-      let directory = cluster.directory(id)
       let moved = try await cluster.kvctl([
-        "recover", "address", directory, "--members", members.joined(separator: ","),
+        "recover", "address", cluster.directory(id), "--members", members.joined(separator: ","),
       ])
       try #require(moved.code == 0, "\(moved.errors)")
+    }
+    // A node has this file if authentication is on.
+    if access(cluster.directory(1) + "/users-sign-in", F_OK) == 0 { cluster.logIn(Self.root) }
+  }
+
+  /// Starts nodes on the installed data, and compares all keys.
+  func start(_ ids: [Int], in cluster: Cluster) async throws {
+    for id in ids {
       try cluster.start(
         id,
         [
-          "--node-data", directory, "--listen-client", "\(cluster.endpoint(id))",
+          "--node-data", cluster.directory(id), "--listen-client", "\(cluster.endpoint(id))",
           "--listen-peer", "\(cluster.peer(id))",
         ])
     }
@@ -60,22 +72,22 @@ extension ReleaseFixture {
     in cluster: Cluster, newest: String, earlier: (time: String, summary: String)
   ) async throws {
     let directory = cluster.scratch.path
-    try await unpackData(into: directory + "/old")
+    try await unpackData(into: directory + "/old", beside: cluster)
     let restore = ["restore", directory + "/old/backups"]
     let then = try await cluster.kvctl(restore + ["--at", earlier.time])
     #expect(then.output.contains(earlier.summary), "\(then)")
     let last = try await cluster.kvctl(restore + ["--file", directory + "/newest"])
     #expect(last.output.hasPrefix(newest), "\(last)")
-    cluster.logIn(Self.root)
     try await cluster.restore(directory + "/newest")
     try await expectKeys(in: cluster)
   }
 
   /// Checks that the cluster has exactly the keys and values of the release's data.
   func expectKeys(in cluster: Cluster) async throws {
-    let expected = try await unpack("expected-ls.txt", into: cluster.scratch.path)
+    let expected = try await cluster.run("xz", ["-dc", directory + "/expected-ls.txt.xz"])
+    try #require(expected.code == 0, "\(expected.errors)")
     let all = try await cluster.ctl("ls", "--values")
-    let isEqual = all.output == TextFile.read(expected)
+    let isEqual = all.output == expected.output
     #expect(isEqual, "\(all.errors)")
   }
 }

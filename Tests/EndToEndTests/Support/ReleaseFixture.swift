@@ -1,52 +1,38 @@
-import ClusterHarness
 import Glibc
 import RaftTypes
 import Testing
 
-/// A release's binaries, the data that they wrote, and their recorded responses. These files are
-/// too large for the repository.
-struct ReleaseFixture: Sendable {
-  let commit: String
+/// The data that a release wrote, as `Tests/ReleasedData/README.md` describes it.
+struct ReleaseFixture: Sendable, CustomStringConvertible {
+  let description: String
   let level: FeatureLevel
 
-  static let level1 = ReleaseFixture(commit: "67a7e5d", level: .first)
-  static let level3 = ReleaseFixture(commit: "d29a9eb", level: FeatureLevel(3))
-  static let level4 = ReleaseFixture(commit: "1b4cc6d", level: FeatureLevel(4))
-  static let level5 = ReleaseFixture(commit: "7fc41384", level: FeatureLevel(5))
-  static let level6 = ReleaseFixture(commit: "341ddb09", level: FeatureLevel(6))
+  static let level1 = ReleaseFixture("67a7e5d", level: 1)
+  static let level2 = ReleaseFixture("d29a9eb-level2", level: 2)
+  static let level3 = ReleaseFixture("d29a9eb", level: 3)
+  static let level4 = ReleaseFixture("1b4cc6d", level: 4)
+  static let level5 = ReleaseFixture("7fc41384", level: 5)
+  static let level6 = ReleaseFixture("341ddb09", level: 6)
+  static let killed = ReleaseFixture("7fc41384-killed", level: 5)
+  static let encrypted = ReleaseFixture("d29a9eb-tls", level: 3)
+  static let pinned = ReleaseFixture("7fc41384-pin", level: 5)
 
-  /// The fixture's directory: under QUOIN_RELEASED if set, otherwise under `shared/released` next
-  /// to the repository.
+  private init(_ name: String, level: UInt8) {
+    description = name
+    self.level = FeatureLevel(level)
+  }
+
   var directory: String {
-    let root = #filePath.split(separator: "/", omittingEmptySubsequences: false).dropLast(5)
-    let all =
-      getenv("QUOIN_RELEASED").map { String(cString: $0) }
-      ?? root.joined(separator: "/") + "/shared/released"
-    return "\(all)/\(commit)"
+    let tests = #filePath.split(separator: "/").dropLast(3).map { "/\($0)" }.joined()
+    return "\(tests)/ReleasedData/\(self)"
   }
 
-  var isPresent: Bool { access(directory + "/contract.json", R_OK) == 0 }
-
-  var skipReason: Comment {
-    "release \(commit) is not here: name the folder that holds it in QUOIN_RELEASED"
-  }
-
-  /// Unpacks a program or a text into `target`, and returns its path.
-  func unpack(_ name: String, into target: String) async throws -> String {
-    let path = "\(target)/\(name)"
-    try await run("xz", ["-dc", "\(directory)/\(name).xz"], output: path)
-    chmod(path, 0o755)
-    return path
-  }
+  var dataArchive: String { directory + "/data.tar.xz" }
 
   /// Unpacks the data directories of a stopped three-node cluster into `target`.
-  func unpackData(into target: String) async throws {
+  func unpackData(into target: String, beside cluster: Cluster) async throws {
     mkdir(target, 0o755)
-    try await run("tar", ["-xJf", "\(directory)/data.tar.xz", "-C", target], output: "/dev/null")
-  }
-
-  private func run(_ tool: String, _ arguments: [String], output: String) async throws {
-    let process = try ChildProcess([tool] + arguments, log: output, errors: "/dev/null")
-    try #require(try await process.waitForExit() == .exit(0), "\(tool) \(arguments) failed")
+    let unpacked = try await cluster.run("tar", ["-xJf", dataArchive, "-C", target])
+    try #require(unpacked.code == 0, "\(unpacked.errors)")
   }
 }

@@ -8,15 +8,14 @@ extension RollingUpgrade {
   /// Creates a cluster with TLS and authentication on the release, then upgrades, rolls back and
   /// upgrades it under load. The feature level stays the release's.
   /// - Returns: the upgrade, and a client of a user who may use only the keys that begin with "u".
-  static func secureRoundTrip(
-    _ cluster: Cluster, from release: ReleaseFixture, on hosts: AddressHosts? = nil
-  ) async throws -> (RollingUpgrade, KeyValueClient) {
+  static func secureRoundTrip(_ cluster: Cluster, on hosts: AddressHosts) async throws
+    -> (RollingUpgrade, KeyValueClient)
+  {
     let (backups, saved) = (cluster.scratch.path + "/backups", cluster.scratch.path + "/saved")
     let upgrade = try await RollingUpgrade(
-      cluster, from: release, creating: ["--secure"], flags: [2: ["--backup-to", backups]],
-      on: hosts)
+      cluster, creating: ["--secure"], flags: [2: ["--backup-to", backups]], on: hosts)
     let writer = try await upgrade.startWithAuthentication()
-    try await hosts?.define(with: upgrade.kvctl)
+    try await hosts.define(with: upgrade.kvctl)
     try await upgrade.upgradeAndRollBack(writer: writer)
 
     // Until the level is raised, the released kvctl reads what both versions have written.
@@ -33,15 +32,9 @@ extension RollingUpgrade {
 
   private func startWithAuthentication() async throws -> KeyValueClient {
     let caCertificate = TextFile.read(cluster.directory(1) + "/tls/authority.pem")
-    // Newer releases enable authentication in `cluster init --secure`.
-    let password = TextFile.read(cluster.data + "/root-password").prefix { !$0.isNewline }
-    let root = Cluster.Credentials(
-      user: "root", password: password.isEmpty ? "example" : String(password),
-      caCertificate: caCertificate)
+    let root = Cluster.Credentials(user: "root", password: "example", caCertificate: caCertificate)
     try await start()
-    if password.isEmpty {
-      try await cluster.encryptedClient().enableAuthentication(rootPassword: root.password)
-    }
+    try await cluster.encryptedClient().enableAuthentication(rootPassword: root.password)
     cluster.logIn(root)
     try await cluster.waitUntilServing()
     let admin = cluster.client

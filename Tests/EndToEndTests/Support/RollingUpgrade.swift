@@ -3,16 +3,17 @@ import ClusterHarness
 import Glibc
 import KeyValueClient
 import RaftTypes
+import TestTraits
 import Testing
 
-/// Upgrades a cluster that was created by a release's binaries to this build.
+/// Upgrades a cluster that was created by the last release's binaries to this build.
 struct RollingUpgrade {
   let cluster: Cluster
   /// The release's binaries.
   let kvctl: String
   let kvnode: String
   private let vipguard: String?
-  private let level: FeatureLevel
+  private let level = ReleaseFixture.level6.level
   private let flags: [Int: [String]]
   private let hosts: AddressHosts?
 
@@ -21,16 +22,15 @@ struct RollingUpgrade {
   ///   - flags: Extra kvnode flags, by node ID.
   ///   - hosts: The nodes' hosts, whose vipguard changes its version together with kvnode.
   init(
-    _ cluster: Cluster, from release: ReleaseFixture, creating options: [String] = [],
-    flags: [Int: [String]] = [:], on hosts: AddressHosts? = nil
+    _ cluster: Cluster, creating options: [String] = [], flags: [Int: [String]] = [:],
+    on hosts: AddressHosts? = nil
   ) async throws {
     self.cluster = cluster
     self.flags = flags
     self.hosts = hosts
-    level = release.level
-    vipguard = hosts == nil ? nil : try await release.unpack("vipguard", into: cluster.scratch.path)
-    kvnode = try await release.unpack("kvnode", into: cluster.scratch.path)
-    kvctl = try await release.unpack("kvctl", into: cluster.scratch.path)
+    vipguard = hosts == nil ? nil : try await cluster.unpackReleased("vipguard")
+    kvnode = try await cluster.unpackReleased("kvnode")
+    kvctl = try await cluster.unpackReleased("kvctl")
     let created = try await cluster.run(kvctl, ["cluster", "init"] + options + cluster.layout)
     try #require(created.code == 0, "\(created.errors)")
   }
@@ -52,10 +52,8 @@ struct RollingUpgrade {
   /// fail or be lost.
   func upgradeAndRollBack(writer: KeyValueClient) async throws {
     try await cluster.waitUntilServing()
-    if level < .newest {
-      let early = try await cluster.ctl("cluster", "upgrade")
-      #expect(early.code == 1 && early.errors.contains("remains at"), "\(early.errors)")
-    }
+    let early = try await cluster.ctl("cluster", "upgrade")
+    #expect(early.code == 1 && early.errors.contains("remains at"), "\(early.errors)")
     let results = try await WriteWorkload.run(
       [writer, writer, writer], prefix: "u", ifUnknown: .sendAgain
     ) { writers in
@@ -102,10 +100,8 @@ struct RollingUpgrade {
   }
 
   /// Raises the feature level, which is rejected while any node runs the release. Then checks that
-  /// the release can neither rejoin nor harm the cluster. Does nothing if the release has the
-  /// newest level.
+  /// the release can neither rejoin nor harm the cluster.
   func raiseLevel() async throws {
-    guard level < .newest else { return }
     let follower = try await cluster.leader() % cluster.count + 1
     try await restart(follower, as: kvnode)
     let early = try await cluster.ctl("cluster", "upgrade")
@@ -137,5 +133,17 @@ struct RollingUpgrade {
       await #expect(throws: ClientError.self) { try await alone.get("u0-1") }
     }
     try await cluster.waitForConvergence()
+  }
+}
+
+extension Cluster {
+  /// Unpacks a program of the last release, and returns its path.
+  func unpackReleased(_ program: String) async throws -> String {
+    let path = "\(scratch.path)/\(program)"
+    let unpack = ["xz", "-dc", ReleasedBinaries.archive(of: program)]
+    let process = try ChildProcess(unpack, log: path, errors: "/dev/null")
+    try #require(try await process.waitForExit() == .exit(0), "\(unpack) failed")
+    chmod(path, 0o755)
+    return path
   }
 }
