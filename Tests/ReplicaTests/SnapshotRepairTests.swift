@@ -75,13 +75,35 @@ struct SnapshotRepairTests {
       requests(step(.repair(Self.position, .missing(offset: 500)))).map(\.to) == [NodeID(2)])
   }
 
+  @Test("a reply that arrives after its timeout is used", arguments: 1...3)
+  mutating func lateReply(timeouts: Int) throws {
+    _ = step(.snapshotDamaged(Self.position))
+    _ = step(.repair(Self.position, .missing(offset: 500)))
+    for _ in 0..<timeouts { _ = wait() }
+    #expect(repairs(step(.frame(chunk(500), from: NodeID(2)))).count == 1)
+    // Node 3 was asked for the same bytes, and its reply is now stale.
+    let next = requests(step(.repair(Self.position, .missing(offset: 900))))
+    #expect(next.map(\.to) == [NodeID(2)])
+    #expect(repairs(step(.frame(chunk(500), from: NodeID(3)))).isEmpty)
+  }
+
+  @Test("a reply to a request of the previous round is used")
+  mutating func replyAfterRestart() throws {
+    _ = step(.snapshotDamaged(Self.position))
+    _ = step(.repair(Self.position, .missing(offset: 500)))
+    var restarted: [SnapshotRepairChunk?] = []
+    for _ in 0..<6 { restarted += repairs(wait()) }
+    #expect(restarted == [nil])
+    _ = step(.repair(Self.position, .missing(offset: 500)))
+    #expect(repairs(step(.frame(chunk(500), from: NodeID(3)))).count == 1)
+  }
+
   @Test("unexpected replies are ignored")
   mutating func unexpectedReplies() throws {
     _ = step(.frame(chunk(500), from: NodeID(2)))
     _ = step(.snapshotDamaged(Self.position))
     _ = step(.repair(Self.position, .missing(offset: 500)))
     #expect(repairs(step(.frame(chunk(400), from: NodeID(2)))).isEmpty)
-    #expect(repairs(step(.frame(chunk(500), from: NodeID(3)))).isEmpty)
     #expect(repairs(step(.frame(chunk(500), from: NodeID(2)))).count == 1)
     #expect(repairs(step(.frame(chunk(500), from: NodeID(2)))).isEmpty)
   }

@@ -55,13 +55,13 @@ struct SnapshotRepairState: Sendable {
     tryNextPeer(among: peers, at: now)
   }
 
-  /// Handles a peer's reply.
+  /// Handles a peer's reply. A reply after its timeout counts too; otherwise the repair would never
+  /// end while all peers are slow.
   /// - Returns: Whether the chunk is the requested one and is not empty.
   mutating func accept(_ chunk: SnapshotRepairChunk, by peer: NodeID) -> Bool {
-    guard case .requesting(peer, chunk.offset, _) = stage, chunk.position == position else {
-      return false
-    }
-    guard !chunk.bytes.isEmpty else { return false }
+    guard stage != .verifying, chunk.position == position,
+      chunk.offset == missing, !chunk.bytes.isEmpty
+    else { return false }
     lastSource = peer
     chunks += 1
     stage = .verifying
