@@ -18,8 +18,7 @@ extension EndToEnd {
         // writes more than one segment.
         for round in 1...3 {
           try await fill(cluster, "round\(round)-", megabytes: 40)
-          let saved = try await cluster.ctl("snapshot", "save", "--timeout", "30s")
-          #expect(saved.code == 0, "\(saved.errors)")
+          try await cluster.takeSnapshot()
         }
         try cluster.start(follower)
         try await cluster.waitForConvergence()

@@ -17,8 +17,7 @@ extension EndToEnd {
           let key = Array("round\(round)-\(number % 4)".utf8)
           try await cluster.client.put(key[...], value[...], ifUnknown: .sendAgain)
         }
-        let saved = try await cluster.ctl("snapshot", "save", "--timeout", "30s")
-        #expect(saved.code == 0, "\(saved.errors)")
+        try await cluster.takeSnapshot()
         try await cluster.waitForConvergence()
       }
       // Both retained snapshots must be identical on all nodes.
@@ -36,8 +35,7 @@ extension EndToEnd {
     /// previous snapshot skips a snapshot mark, so one attempt may not be enough.
     private func snapshotEverywhere(_ cluster: Cluster) async throws {
       for _ in 0..<8 {
-        let saved = try await cluster.ctl("snapshot", "save", "--timeout", "30s")
-        #expect(saved.code == 0, "\(saved.errors)")
+        try await cluster.takeSnapshot()
         try await cluster.waitForConvergence()
         let isSame = try? await eventually("all nodes have the same newest", within: .seconds(10)) {
           var newest: Set<LogIndex> = []

@@ -80,8 +80,7 @@ extension EndToEnd {
             let key = Array("r\(round)-\(number)".utf8)
             try await cluster.client.put(key[...], IncompressibleData.megabyte[...])
           }
-          let saved = try await cluster.ctl("snapshot", "save", "--timeout", "30s")
-          #expect(saved.code == 0, "\(saved.errors)")
+          try await cluster.takeSnapshot()
         }
         try cluster.kill(victim)
         cluster.wipe(victim)

@@ -39,13 +39,25 @@ extension Cluster {
     return status?.nodes.first { $0.id == NodeID(UInt64(id)) }
   }
 
+  /// Nodes write, send and repair snapshots at a low priority, so beside other tests that work
+  /// takes many times as long as it does alone.
+  private static let snapshotSeconds = 80
+
+  /// Has the leader take a snapshot, and waits until it is written.
+  func takeSnapshot() async throws {
+    let saved = try await ctl("snapshot", "save", "--timeout", "\(Self.snapshotSeconds)s")
+    try #require(saved.code == 0, "\(saved.errors)")
+  }
+
   /// Waits until the nodes have applied the same entries, then checks that their state hashes
   /// match.
   func waitForConvergence(_ ids: [Int]? = nil, _ location: SourceLocation = #_sourceLocation)
     async throws
   {
     let wanted = ids ?? Array(self.ids)
-    let states = try await eventually("nodes \(wanted) have applied the same entries") {
+    let states = try await eventually(
+      "nodes \(wanted) have applied the same entries", within: .seconds(Self.snapshotSeconds)
+    ) {
       var states: [NodeStatus] = []
       for id in wanted {
         guard let state = await status(id) else { return nil as [NodeStatus]? }
