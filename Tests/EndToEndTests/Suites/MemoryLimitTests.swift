@@ -18,28 +18,43 @@ extension EndToEnd {
       }
     }
 
-    @Test("rewriting one key shortens the history, unless other users share it")
+    /// Starts a node with a small memory limit. `put` rewrites one key with a megabyte.
+    private static let smallNode = """
+      mkdir c; kvctl cluster init --data c --nodes 1 --host $host --vip none
+      kvnode --config c/n1/node.yaml --memory-limit 200MiB >log 2>&1 & trap "kill $!" EXIT
+      export QUOIN_ENDPOINTS=$host:7381; within kvctl put doc 1; head -c 1000000 /dev/urandom >v
+      put() { curl -sm9 -T v "$@" $host:7381/v1/kv/state >out; grep -q '"revision"' out; }
+
+      """
+
+    @Test("rewriting one key shortens the history")
     func historyGivesWay() async throws {
       try await Cluster.use(starting: false) { cluster in
+        // A snapshot that is being written keeps its versions, so writes wait until it ends.
         try await cluster.expectScript(
-          """
-          mkdir c; kvctl cluster init --data c --nodes 1 --host $host --vip none
-          kvnode --config c/n1/node.yaml --memory-limit 200MiB >log 2>&1 & trap "kill $!" EXIT
-          export QUOIN_ENDPOINTS=$host:7381; within kvctl put doc 1; head -c 1000000 /dev/urandom >v
-          put() { curl -sm9 -T v "$@" $host:7381/v1/kv/state >out; grep -q '"revision"' out; }
-          for _ in $(seq 260); do put || within put; done
-          kvctl status | grep 'less than history.keep'
-          kvctl get state --revision 230 >/dev/null
-          kvctl compact --keep 1; kvctl put doc 2; kvctl put doc 3
-          for user in root app; do
-            echo secret-$user >password; kvctl user add $user --role root --password-file password
-          done
-          kvctl auth enable
-          export QUOIN_USER=root:secret-root
-          fill() { for _ in $(seq 260); do put -u app:secret-app || return 0; done; return 1; }
-          fill; sleep 12; fill; grep "other users' history" out
-          put -u root:secret-root; kvctl history doc | grep ' 2$'
-          """)
+          Self.smallNode + """
+            for _ in $(seq 260); do within put || within put; done
+            kvctl status | grep 'less than history.keep'
+            kvctl get state --revision 230 >/dev/null
+            """)
+      }
+    }
+
+    @Test("a user who rewrites one key does not shorten the other users' history")
+    func sharedHistory() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        try await cluster.expectScript(
+          Self.smallNode + """
+            kvctl put doc 2; kvctl put doc 3
+            for user in root app; do
+              echo secret-$user >password; kvctl user add $user --role root --password-file password
+            done
+            kvctl auth enable
+            export QUOIN_USER=root:secret-root
+            fill() { for _ in $(seq 260); do put -u app:secret-app || return 0; done; return 1; }
+            fill; sleep 12; fill; grep "other users' history" out
+            put -u root:secret-root; kvctl history doc | grep ' 2$'
+            """)
       }
     }
 
