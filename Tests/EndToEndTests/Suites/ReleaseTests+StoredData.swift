@@ -34,6 +34,19 @@ extension EndToEnd.ReleaseTests {
       }
     }
 
+    @Test("an upgrade that stops at level 6 says that it has raised the level")
+    func partialRaise() async throws {
+      try await Cluster.use(starting: false) { cluster in
+        try await ReleaseFixture.level2.openData(in: cluster)
+        #expect(try cluster.http("POST /v1/leases", #"{"ttl":60000}"#).status == 200)
+        let errors = try await eventually("only the TTL holds up the upgrade") { () -> String? in
+          let errors = try await cluster.ctl("cluster", "upgrade").errors
+          return errors.contains("feature level 6") ? errors : nil
+        }
+        #expect(errors.contains("was raised to feature level 6"))
+      }
+    }
+
     @Test(
       "nodes renew the expired certificates of a TLS directory under the same CA",
       .enabled(if: NetworkHost.isSupported, NetworkHost.skipReason))

@@ -5,7 +5,8 @@ extension RequestContext {
   /// Raises the feature level to 7 or above, once every member has reported that none of its
   /// clients relies on durations without a unit. The error names clients, so only root may call it.
   package func raiseLevelUnlessClientsBreak(
-    to level: FeatureLevel?, _ completion: @escaping Completion<ClientReply.Body>
+    to level: FeatureLevel?, wasRaised: Bool = false,
+    _ completion: @escaping Completion<ClientReply.Body>
   ) {
     fetchCurrentStatus(completion) { status throws(ClientError) in
       if status.level < .nodeConditions {
@@ -14,11 +15,12 @@ extension RequestContext {
           status.nodes.filter { !$0.reachable || status.behindNewest.contains($0.id) }
             .compactMap(\.upgradeObstacle), in: status)
         return self.submitStep(.raiseLevel(to: .nodeConditions), completion) { _ in
-          self.raiseLevelUnlessClientsBreak(to: level, completion)
+          self.raiseLevelUnlessClientsBreak(to: level, wasRaised: true, completion)
         }
       }
       if status.level < .durationUnits {
-        try Self.reject(status.nodes.compactMap(\.upgradeObstacle), in: status)
+        try Self.reject(
+          status.nodes.compactMap(\.upgradeObstacle), in: status, wasRaised: wasRaised)
       }
       self.submitStep(.raiseLevel(to: level), completion) { completion(.success($0)) }
     }
@@ -37,11 +39,17 @@ extension RequestContext {
     }
   }
 
-  private static func reject(_ obstacles: [String], in status: ClusterStatus) throws(ClientError) {
+  private static func reject(
+    _ obstacles: [String], in status: ClusterStatus, wasRaised: Bool = false
+  ) throws(ClientError) {
     guard !obstacles.isEmpty else { return }
+    let outcome =
+      wasRaised
+      ? "was raised to feature \(status.level), which cannot be undone, but no further"
+      : "remains at feature \(status.level)"
     throw .badRequest(
       """
-      the cluster remains at feature \(status.level), because \(FeatureLevel.durationUnits) \
+      the cluster \(outcome), because \(FeatureLevel.durationUnits) \
       rejects a ttl or another duration without a unit: \(obstacles.joined(separator: "; ")). \
       Correct that, or upgrade anyway with --force (over HTTP, ?force)
       """)
