@@ -90,7 +90,7 @@ struct WalCommand: ParsableCommand {
       guard summary.problems.isEmpty else {
         throw CommandFailure(
           "\(subject.directory): \(NumberFormat.counted(summary.problems.count, "problem")) found. "
-            + "Corrupt records are repaired from the other nodes when the node runs. For any other "
+            + "A running node repairs or replaces corrupt records and snapshots. For any other "
             + "problem, if the others have a quorum, move the directory aside and start the node "
             + "to resynchronize it. Without a quorum, keep it for kvctl recover plan")
       }
