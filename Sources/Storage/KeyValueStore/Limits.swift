@@ -100,6 +100,8 @@ enum Limits {
   /// the restored revision is already higher, it is instead rounded up to the next multiple of this
   /// value, which corresponds to eleven days at `revisionsPerSecond`.
   static let revisionJump: UInt64 = 1_000_000_000_000
+  /// A revision that is less than this far ahead of the clock comes from an earlier raise.
+  static let repeatedRaiseSeconds: UInt32 = 60
   /// The maximum target of a `raiseRevision` command. It is half of 2^53, JavaScript's integer
   /// limit, to leave room for later writes.
   static let raisedRevision: UInt64 = 1 << 52

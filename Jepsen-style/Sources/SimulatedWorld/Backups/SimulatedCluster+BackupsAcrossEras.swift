@@ -86,7 +86,7 @@ extension SimulatedCluster {
       let store = node.process?.replica.state.store, store.revision < bound
     else { return }
     let second = UInt32(node.clock.wall(now).milliseconds / 1000)
-    let target = max(bound, Store.resumedRevision(at: second, after: store.revision))
+    let target = max(bound, Store.raisedRevision(at: second, after: store.revision))
     let command = Command(.raiseRevision(target))
     guard command.level <= store.level else { return }
     runCheck { () throws(SimulationViolation) in

@@ -29,10 +29,7 @@ struct ClusterRaiseRevisionCommand: AsyncParsableCommand {
     // A node names the revision that its backups call for, in case this clock is behind them.
     let required = nodes.flatMap(\.conditions).filter { $0.code == .rolledBack }
       .flatMap { $0.message.split(separator: " ").compactMap { UInt64($0) } }
-    // A repetition must stay near the clock, or a raise after a later rollback would fall short.
-    let (now, reached) = (UInt32(clamping: time(nil)), UInt32(clamping: current.number / 1_000_000))
-    let second = (now..<now + 60).contains(reached) ? reached + 1 : now
-    let byClock = Store.resumedRevision(at: second, after: current)
+    let byClock = Store.raisedRevision(at: UInt32(clamping: time(nil)), after: current)
     let target = required.reduce(byClock.number, max)
     try await client.raiseRevision(to: Revision(target))
     try Printer.print(

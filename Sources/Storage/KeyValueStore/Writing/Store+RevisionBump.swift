@@ -28,6 +28,14 @@ extension Store {
     return Revision(first > current ? first : overflow ? current : later)
   }
 
+  /// The revision to which an operator raises a running store at `revision`. A repetition must stay
+  /// near the clock, or a later restore or raise would fall short of it.
+  package static func raisedRevision(at second: UInt32, after revision: Revision) -> Revision {
+    let reached = UInt32(clamping: revision.number / Limits.revisionsPerSecond)
+    let isRepeated = reached >= second && reached - second < Limits.repeatedRaiseSeconds
+    return resumedRevision(at: isRepeated ? reached + 1 : second, after: revision)
+  }
+
   /// Whether `revision` may have been issued before a restore and be missing from this history.
   ///
   /// The store does not record restores. But `resume` compacts up to a multiple of
