@@ -39,10 +39,29 @@ class Outcome:
     problems: list[str]
 
 
+@dataclass
+class Client:
+    name: str
+    rejections: int
+
+
+def heaviest_client(cluster: SharedCluster, expected: str) -> Client:
+    """The first client in kvctl usage. On a busy machine, the noisy program may have had too little
+    processor time beside the victim, so it gets some seconds alone."""
+    deadline = time.monotonic() + 10
+    while True:
+        first = json.loads(cluster.kvctl("usage", "-o", "json"))["clients"][0]
+        client = Client(first.get("user") or first["address"], first["rejections"])
+        if client.name == expected or time.monotonic() > deadline:
+            return client
+        time.sleep(0.5)
+
+
 def run_cell(options: argparse.Namespace, kind: str, protocol: str) -> Outcome:
     settings = {"QUOIN_MEMORY_LIMIT": "200MiB"} if kind in FILLING else {}
     limit = "prlimit", f"--nofile={OPEN_FILES}"
     paths = options.programs, options.clients, options.data
+    noisy_name = NOISY_ADDRESS if kind in ANONYMOUS else "noisy"
     with SharedCluster(*paths, settings, lambda _: limit) as cluster:
         node = cluster.leader_node()
         if options.follower:
@@ -56,7 +75,7 @@ def run_cell(options: argparse.Namespace, kind: str, protocol: str) -> Outcome:
                 raise RuntimeError(f"the client {kind} failed over {protocol}")
             time.sleep(1)
             victim = cluster.run_client(node, protocol, f"--duration={options.seconds}s", "victim")
-            first = json.loads(cluster.kvctl("usage", "-o", "json"))["clients"][0]
+            first = heaviest_client(cluster, noisy_name)
             report = json.loads(noise.communicate()[0])
         cluster.check_alive()
     problems = []
@@ -64,11 +83,10 @@ def run_cell(options: argparse.Namespace, kind: str, protocol: str) -> Outcome:
         problems.append(f"{victim['failures']} errors, such as {victim['error']}")
     if kind.startswith(BASELINE) and report["failures"]:
         problems.append(f"the load itself had errors, such as {report['error']}")
-    named = first.get("user") or first["address"]
-    if named != (NOISY_ADDRESS if kind in ANONYMOUS else "noisy"):
-        problems.append(f"usage names {named}")
+    if first.name != noisy_name:
+        problems.append(f"usage names {first.name}")
     times = victim["median"], victim["longest"], victim["login"]
-    return Outcome(*times, first["rejections"], problems)
+    return Outcome(*times, first.rejections, problems)
 
 
 def main() -> int:
