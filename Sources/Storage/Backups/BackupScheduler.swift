@@ -295,7 +295,7 @@ package struct BackupScheduler {
     // The bound follows from the end of the lost history, so that a node that returns after the
     // raise does not ask for another. Revisions from an import may be far beyond any time.
     let timeBased = Store.resumedRevision(
-      at: UInt32(clamping: historyStart + 1), after: Revision(0))
+      at: UInt32(clamping: historyStart + Limits.clockSkewSeconds), after: Revision(0))
     let bound = Store.resumedRevision(
       at: UInt32(clamping: latestSecond.own + 1),
       after: revision < timeBased ? Revision(0) : revision)

@@ -37,4 +37,7 @@ package enum Limits {
   /// The maximum number of uncompressed bytes read from one backup log file. Valid files are far
   /// smaller: they hold at most `logBytes` plus the entries applied in one event-loop iteration.
   static let readBytes = 1 << 30
+  /// How far a revision that an operator has raised may be ahead of this node's clock. One that is
+  /// further ahead comes from an import.
+  static let clockSkewSeconds: UInt64 = 60
 }
