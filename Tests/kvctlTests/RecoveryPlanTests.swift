@@ -147,7 +147,7 @@ struct RecoveryPlanTests {
     #expect(settled.configurations == [change] && !settled.mayLoseMore)
   }
 
-  @Test("§6: under joint consensus, data is at risk only if both majorities are lost")
+  @Test("§6: under joint consensus, data is at risk if the incoming majority is lost")
   func joint() throws {
     let members = SortedMap((UInt64(1)...5).map { (NodeID($0), Fixtures.member($0)) })
     let joint = Membership(
@@ -163,7 +163,8 @@ struct RecoveryPlanTests {
         ids.map { Fixtures.replica($0, [], from: Fixtures.position(1, 4), snapshots: [snapshot]) })
     }
     #expect(try plan([1]).mayLoseMore)
-    #expect(try !plan([1, 2]).mayLoseMore, "no majority of the outgoing half is without them")
+    #expect(try plan([1, 2]).mayLoseMore, "the others may have finished the change")
+    #expect(try !plan([3, 4]).mayLoseMore)
     #expect(try !plan([1, 2]).hasQuorum)
     #expect(try plan([1, 3, 4]).hasQuorum)
   }

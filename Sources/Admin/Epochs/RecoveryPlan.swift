@@ -76,15 +76,14 @@ package struct RecoveryPlan: Equatable {
 
   /// Whether acknowledged writes may be missing from all surviving disks. That is possible if the
   /// lost voters formed a majority in any of `configurations`, because they could then commit
-  /// entries on their own.
+  /// entries on their own. In a joint configuration only the incoming voters count, because they
+  /// commit the next configuration without the outgoing ones.
   package var mayLoseMore: Bool {
     configurations.contains { membership in
-      Self.voterSets(of: membership).allSatisfy { voterSet in
-        let lost = voterSet.filter { id in
-          !copies.contains { copy in membership.members[id].map(copy.hasCompleteLog) ?? false }
-        }
-        return lost.count > voterSet.count / 2
+      let lost = membership.voters.filter { id in
+        !copies.contains { copy in membership.members[id].map(copy.hasCompleteLog) ?? false }
       }
+      return lost.count > membership.voters.count / 2
     }
   }
 
