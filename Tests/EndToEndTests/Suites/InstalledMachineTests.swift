@@ -127,6 +127,18 @@ extension EndToEnd {
           """)
     }
 
+    @Test("a founder notices a reset that comes while it starts")
+    func resetDuringStart() async throws {
+      try await Cluster.expectOnMachine(
+        Self.founders + """
+          # The node's first look for its permit finds none, and returns only after the reset.
+          strace -f -o /dev/null -P $PWD/d1/n1/founding -e inject=%file:delay_exit=4s:when=1 \\
+            kvnode --config e1/node.yaml 2>log1 &
+          within test -e d1/n1/tls/node.pem; sleep 1; setup 1 --reset
+          within grep 'waiting for all initial members' log1
+          """)
+    }
+
     @Test("no cluster is founded beside a member that has no leader", arguments: ["", "--secure"])
     func leaderless(_ security: String) async throws {
       try await Cluster.expectOnMachine(

@@ -255,9 +255,9 @@ final class NodeRunner: Sendable {
             log: log)
         }
         let waiting = try UninitializedNode(
-          configuration, as: incarnation, on: loops, ended: ended, security: security.value,
-          log: log
-        )
+          configuration, as: incarnation,
+          awaitsPermit: founder == nil && configuration.replicas?.isFounder == true, on: loops,
+          ended: ended, security: security.value, log: log)
         if let founder, let bootstrap { waiting.participate(as: founder, in: bootstrap) }
         return waiting
       }

@@ -29,9 +29,11 @@ final class UninitializedNode: RunningNode {
   private var polling: Task<Void, Never>?
   private var directoryWatch: Task<Void, Never>?
 
+  /// - Parameter awaitsPermit: Whether the node is a founder that has started without a permit.
   init(
-    _ configuration: NodeConfiguration, as disk: DiskIncarnation, on loops: NodeEventLoops,
-    ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager, log: Logger
+    _ configuration: NodeConfiguration, as disk: DiskIncarnation, awaitsPermit: Bool,
+    on loops: NodeEventLoops, ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager,
+    log: Logger
   ) throws {
     self.configuration = configuration
     loop = loops.replica
@@ -47,12 +49,16 @@ final class UninitializedNode: RunningNode {
       seed: disk.number, logger: log)
     hub.delegate = self
     security.secure(hub, workers)
-    directoryWatch = Task { await UninitializedNode.watch(configuration.data, ended) }
+    directoryWatch = Task {
+      await UninitializedNode.watch(configuration.data, awaitsPermit: awaitsPermit, ended)
+    }
   }
 
   /// Ends the process once a volume is mounted over the data directory: the lock and certificates
   /// in use are those underneath. Rebuilds the node once `kvctl setup` permits a founding.
-  private static func watch(_ data: String, _ ended: EventLoopPromise<NodeExitReason>) async {
+  private static func watch(
+    _ data: String, awaitsPermit: Bool, _ ended: EventLoopPromise<NodeExitReason>
+  ) async {
     var first: (id: [UInt64]?, hasData: Bool, hasPermit: Bool)?
     repeat {
       let found = try? await NIOThreadPool.singleton.runIfActive {
@@ -67,7 +73,7 @@ final class UninitializedNode: RunningNode {
         let reason = "\(data) was mounted, replaced or removed; start the node again to use it"
         return ended.fail(StartError.failed(reason))
       }
-      if found.hasPermit, first?.hasPermit == false { return ended.succeed(.reload) }
+      if awaitsPermit, found.hasPermit { return ended.succeed(.reload) }
     } while (try? await Task.sleep(for: .milliseconds(500))) != nil
   }
 
