@@ -47,18 +47,19 @@ struct AddressMonitoringTests {
     #expect(try harness.change { $0.links[1].hasCarrier = false }.isEmpty)
     _ = harness.host.takeActions()
     let replies = try harness.change { $0.links[0].hasCarrier = false }
-    #expect(replies == [.lost(Term(1), .carrier), .carrier(false)])
-    #expect(try harness.change { $0.links[0].hasCarrier = true } == [.carrier(true)])
+    #expect(replies == [.lost(Term(1), .carrier)])
+    #expect(harness.problem(.addressUsable).contains("link"))
+    #expect(try harness.change { $0.links[0].hasCarrier = true }.isEmpty && harness.isHealthy)
     #expect(harness.host.takeActions() == [.closed, .removed])
   }
 
-  @Test("in version 1, a deleted interface ends the lease and requires a new handshake")
+  @Test("a deleted interface ends the lease")
   func interfaceGone() throws {
     let harness = try GuardHarness()
     try harness.acquire(1, for: .milliseconds(300))
     let replies = try harness.change { $0.links.removeFirst() }
     #expect(replies.first == .lost(Term(1), .carrier))
-    #expect(replies.rejection.contains("interface eth0 does not exist") && harness.isClosed)
+    #expect(harness.problem(.addressUsable).contains("interface eth0 does not exist"))
   }
 
   @Test("a removed address is restored and announced three times; then the guard pauses")

@@ -10,7 +10,7 @@ import Testing
 struct ConditionTests {
   @Test("a holder follows a new MAC address, a rename and a recreated interface")
   func followsLink() throws {
-    let harness = try GuardHarness(isMultiplexed: true)
+    let harness = try GuardHarness(returnsReports: true)
     try harness.acquire(1, for: .seconds(20))
     _ = try harness.advance(.seconds(6))
     let hardware = try GuardFixtures.hardware(7)
@@ -27,7 +27,7 @@ struct ConditionTests {
 
   @Test("an interface is found by its alternative name")
   func alternativeName() throws {
-    let harness = try GuardHarness(isMultiplexed: true)
+    let harness = try GuardHarness(returnsReports: true)
     _ = try harness.change {
       ($0.links[0].name, $0.links[0].index, $0.own[0].link) = ("ens1", 9, 9)
     }
@@ -90,7 +90,7 @@ struct ConditionTests {
       ),
     ]
     for (text, fault) in faults {
-      let harness = try GuardHarness(isMultiplexed: true)
+      let harness = try GuardHarness(returnsReports: true)
       if isHolder { try harness.acquire(1, for: .seconds(1)) }
       #expect(try harness.change(fault).isEmpty && harness.host.isServing == isHolder)
       #expect(harness.problem(.trafficPasses).contains(text))
@@ -99,7 +99,7 @@ struct ConditionTests {
 
   @Test("a VIP may be outside the subnets of an interface that has an address")
   func outsideSubnets() throws {
-    let harness = try GuardHarness(hello: GuardFixtures.hello(["192.0.2.1"]), isMultiplexed: true)
+    let harness = try GuardHarness(hello: GuardFixtures.hello(["192.0.2.1"]), returnsReports: true)
     #expect(harness.isHealthy)
     _ = try harness.change { $0.own = [] }
     #expect(harness.problem(.trafficPasses).contains("no address of its own"))
@@ -109,7 +109,7 @@ struct ConditionTests {
     "a failed query is unknown, and evicts no holder",
     arguments: [FakeHostNetwork.Call.observe, .sysctl, .route, .verify, .firewall])
   func unknown(_ call: FakeHostNetwork.Call) throws {
-    let harness = try GuardHarness(isMultiplexed: true)
+    let harness = try GuardHarness(returnsReports: true)
     try harness.acquire(1, for: .seconds(1))
     #expect(try harness.change { $0.failingCalls = [call] }.isEmpty)
     #expect(harness.conditions.values.contains { $0.status == .unknown })
@@ -160,13 +160,13 @@ struct ConditionTests {
     }
   }
 
-  @Test(
-    "version 1 rejects a load balancer without forwarding or a fence", arguments: [false, true])
-  func balancerInVersion1(hasFence: Bool) throws {
+  @Test("a load balancer needs forwarding and a fence", arguments: [false, true])
+  func balancerRequirements(hasFence: Bool) throws {
     let harness = try GuardHarness(tier: hasFence ? .fence : .lifetimeOnly(""), sendsHello: false)
     harness.host.sysctls["net/ipv4/conf/eth0/forwarding"] = hasFence ? 0 : 1
     #expect(try harness.open(.serve(GuardFixtures.hello())).isReady)
-    let reason = try harness.open(.forward([GuardFixtures.balancer()])).rejection
+    _ = try harness.open(.forward([GuardFixtures.balancer()]))
+    let reason = harness.problem(.trafficPasses)
     #expect(reason.contains(hasFence ? "setup --balancer" : "needs the nftables fence"))
   }
 

@@ -16,7 +16,7 @@ struct GroupUpdateTests {
   private var served: [String] { host.served.sorted().map(\.description) }
 
   init() throws {
-    harness = try GuardHarness(sendsHello: false, isMultiplexed: true)
+    harness = try GuardHarness(sendsHello: false, returnsReports: true)
     _ = try harness.open(GuardFixtures.serve([first, old]))
     _ = try harness.open(.forward([GuardFixtures.balancer(source: old)]))
     try harness.acquire(1, for: .seconds(2))

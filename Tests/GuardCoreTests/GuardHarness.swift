@@ -10,7 +10,8 @@ import Testing
 final class GuardHarness {
   let host: FakeHostNetwork
   private let settings: GuardSettings
-  private let isMultiplexed: Bool
+  /// Whether the shorthands also return conditions, confirmed renewals, backends and flows.
+  private let returnsReports: Bool
   private(set) lazy var reconciler = GuardReconciler(kernel: host, settings: settings) {
     [unowned self] in record($0)
   }
@@ -24,25 +25,25 @@ final class GuardHarness {
   /// Completes the VIP's handshake unless `sendsHello` is false.
   init(
     tier: GuardFencingTier = .fence, hello: GuardHello? = nil, sendsHello: Bool = true,
-    isMultiplexed: Bool = false, configure: (inout GuardSettings) throws -> Void = { _ in }
+    returnsReports: Bool = false, configure: (inout GuardSettings) throws -> Void = { _ in }
   ) throws {
     host = try FakeHostNetwork(tier: tier)
     var settings = GuardSettings(
       networks: try ["10.0.0.0/8", "fd00::/8"].map(GuardFixtures.network))
     try configure(&settings)
-    (self.settings, self.isMultiplexed) = (settings, isMultiplexed)
+    (self.settings, self.returnsReports) = (settings, returnsReports)
     reconciler.connect(1, process: 7, user: 0)
     guard sendsHello else { return }
     let replies = try open(.hello(hello ?? GuardFixtures.hello()))
     #expect(replies.isReady)
   }
 
-  /// A service address in protocol version 2, optionally with a load balancer.
+  /// A service address, optionally with a load balancer.
   static func service(
     _ address: String = GuardFixtures.address, backend: String? = nil,
     forwarding: [IPAddress.Family] = []
   ) throws -> GuardHarness {
-    let harness = try GuardHarness(sendsHello: false, isMultiplexed: true) {
+    let harness = try GuardHarness(sendsHello: false, returnsReports: true) {
       $0.forwarding = forwarding
     }
     _ = try harness.open(GuardFixtures.serve([address]))
@@ -59,16 +60,12 @@ final class GuardHarness {
     conditions[kind].flatMap { $0.status == .isFalse ? $0.reason : nil } ?? ""
   }
 
-  func send(_ request: GuardRequest) throws -> [GuardReply] {
-    if isMultiplexed { return try send(each: [request]) }
-    try reconciler.receive(.single(request), from: 1)
-    return takeReplies()
-  }
+  func send(_ request: GuardRequest) throws -> [GuardReply] { try send(each: [request]) }
 
   /// Sends one packet, with a request for each channel from 0.
   func send(each requests: [GuardRequest], from socket: GuardSocketID = 1) throws -> [GuardReply] {
     try reconciler.receive(
-      .multiplexed(zip(requests, 0...).map { .init($0, on: $1) }), from: socket)
+      GuardPacket(zip(requests, 0...).map { .init($0, on: $1) }), from: socket)
     return takeReplies()
   }
 
@@ -145,11 +142,12 @@ final class GuardHarness {
 
   private func record(_ output: GuardOutput) {
     switch output {
-    case .send(.single(let reply), _): record(reply)
-    case .send(.multiplexed(let envelopes), _):
+    case .send(let packet, _):
       packets += 1
-      for envelope in envelopes { record(envelope.message) }
-    case .close: isClosed = true
+      for envelope in packet.envelopes { record(envelope.message) }
+    case .close(_, let rejection):
+      if let rejection { record(.unusable(rejection)) }
+      isClosed = true
     case .sendReleaseNotice:
       host.actions.append(.sentReleaseNotice)
       onRelease(host)
@@ -158,7 +156,10 @@ final class GuardHarness {
   }
 
   private func record(_ reply: GuardReply) {
-    replies.append(reply)
+    switch reply {
+    case .condition, .renewed, .backends, .flows: if returnsReports { replies.append(reply) }
+    default: replies.append(reply)
+    }
     if case .condition(let condition) = reply { conditions[condition.kind] = condition }
     if case .lost = reply { onRelease(host) }
     if case .released = reply { onRelease(host) }

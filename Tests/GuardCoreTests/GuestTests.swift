@@ -57,7 +57,7 @@ struct GuestTests {
 
   @Test("without root's consent, direct mode forwards nothing and local backends have a problem")
   func consent() throws {
-    let harness = try GuardHarness(sendsHello: false, isMultiplexed: true) {
+    let harness = try GuardHarness(sendsHello: false, returnsReports: true) {
       ($0.allowsDirectMode, $0.allowsLocalRegistrations) = (false, false)
     }
     _ = try harness.open(GuardFixtures.serve([GuardFixtures.address]))
@@ -89,7 +89,7 @@ struct GuestTests {
 
   @Test("an answer on one of a group's networks says nothing about the other")
   func pathsOfGroup() throws {
-    let harness = try GuardHarness(sendsHello: false, isMultiplexed: true)
+    let harness = try GuardHarness(sendsHello: false, returnsReports: true)
     try harness.host.configure("10.78.0.1/16", on: 2)
     let (second, neighbor) = try (GuardFixtures.ip("10.78.0.80"), GuardFixtures.ip("10.78.0.7"))
     _ = try harness.open(GuardFixtures.serve([GuardFixtures.address, "\(second)"]))

@@ -8,41 +8,35 @@ import Testing
 
 @Suite("The guard handshake")
 struct HandshakeTests {
-  @Test("returns the tier and the MAC address, in version 2 after both conditions")
+  @Test("returns the tier and the MAC address, after both conditions")
   func ready() throws {
     for tier in [GuardFencingTier.fence, .lifetimeOnly("no nf_tables")] {
-      for isMultiplexed in [false, true] {
-        let harness = try GuardHarness(tier: tier, sendsHello: false, isMultiplexed: isMultiplexed)
-        let status = GuardedAddressStatus(tier: tier, hardware: try GuardFixtures.hardware(1))
-        let kinds: [HostCondition.Kind] = isMultiplexed ? [.addressUsable, .trafficPasses] : []
-        let first = kinds.map { GuardReply.condition(.init($0, .isTrue, at: harness.host.clock)) }
-        #expect(try harness.open(.hello(GuardFixtures.hello())) == first + [.ready([status])])
-      }
+      let harness = try GuardHarness(tier: tier, sendsHello: false, returnsReports: true)
+      let status = GuardedAddressStatus(tier: tier, hardware: try GuardFixtures.hardware(1))
+      let kinds: [HostCondition.Kind] = [.addressUsable, .trafficPasses]
+      let first = kinds.map { GuardReply.condition(.init($0, .isTrue, at: harness.host.clock)) }
+      #expect(try harness.open(.hello(GuardFixtures.hello())) == first + [.ready([status])])
     }
   }
 
-  @Test("never fences an address that other software still uses", arguments: [false, true])
-  func addressInUse(isMultiplexed: Bool) throws {
-    let harness = try GuardHarness(sendsHello: false, isMultiplexed: isMultiplexed)
+  @Test("never fences an address that other software still uses")
+  func addressInUse() throws {
+    let harness = try GuardHarness(sendsHello: false)
     try harness.host.configure("10.77.0.100/32", on: 2)
     let replies = try harness.open(.hello(GuardFixtures.hello()))
-    let reason = isMultiplexed ? harness.problem(.addressUsable) : replies.rejection
-    #expect(reason.contains("already configured on eth1") && !replies.isReady)
-    #expect(harness.host.rules.isEmpty && harness.isClosed == !isMultiplexed)
-    #expect(try harness.change { $0.own.removeLast() }.isReady == isMultiplexed)
+    #expect(harness.problem(.addressUsable).contains("already configured on eth1"))
+    #expect(!replies.isReady && harness.host.rules.isEmpty && !harness.isClosed)
+    #expect(try harness.change { $0.own.removeLast() }.isReady)
   }
 
-  @Test("must come first and only once; version 2 ignores channels that have ended")
+  @Test("must come first and only once; requests outside a channel are ignored")
   func protocolOrder() throws {
-    let early = try GuardHarness(sendsHello: false).claim(1, for: .seconds(1))
-    #expect(early == [.unusable("protocol error: request received before the handshake")])
-    for isMultiplexed in [false, true] {
-      let harness = try GuardHarness(isMultiplexed: isMultiplexed)
-      try harness.acquire(1, for: .seconds(1))
-      #expect(try harness.open(.hello(GuardFixtures.hello())).rejection.contains("duplicate"))
-      #expect(try harness.open(.release(Term(1))).isEmpty)
-      #expect(!harness.host.isServing && harness.isClosed == !isMultiplexed)
-    }
+    #expect(try GuardHarness(sendsHello: false).claim(1, for: .seconds(1)).isEmpty)
+    let harness = try GuardHarness()
+    try harness.acquire(1, for: .seconds(1))
+    #expect(try harness.open(.hello(GuardFixtures.hello())).rejection.contains("duplicate"))
+    #expect(try harness.open(.release(Term(1))).isEmpty)
+    #expect(!harness.host.isServing && !harness.isClosed)
   }
 
   @Test("is limited by --vip-networks", arguments: [nil, [], ["10.9.0.0/24"], ["10.77.0.0/24"]])
@@ -62,7 +56,7 @@ struct HandshakeTests {
       (GuardFixtures.serve(), "already manages"),
       (.hello(GuardFixtures.hello(["10.77.0.9"])), "another kvnode"),
     ] {
-      let harness = try GuardHarness(isMultiplexed: true)
+      let harness = try GuardHarness(returnsReports: true)
       #expect(try harness.send(each: [.probe, request]).rejection.contains(text))
       try harness.acquire(1, for: .seconds(1))
     }
@@ -79,7 +73,7 @@ struct HandshakeTests {
     #expect(try harness.send(each: [GuardFixtures.serve(["192.0.2.1"])], from: 2).isEmpty)
     harness.reconciler.connect(2, process: 9, user: 0)
     #expect(harness.takeReplies().rejection.contains("another kvnode"))
-    for socket in 1...Limits.channels {
+    for socket in 1...Limits.sockets {
       harness.reconciler.connect(socket + 1, process: 7, user: 0)
     }
     #expect(harness.takeReplies().count == 1)

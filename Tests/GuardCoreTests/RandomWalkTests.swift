@@ -25,7 +25,7 @@ struct RandomWalkTests {
   private func walk(seed: UInt64) throws {
     var random = SeededRandom(seed: seed)
     let tier: GuardFencingTier = random.chance(1, in: 4) ? .lifetimeOnly("old") : .fence
-    let harness = try GuardHarness(tier: tier, sendsHello: false, isMultiplexed: true)
+    let harness = try GuardHarness(tier: tier, sendsHello: false, returnsReports: true)
     let host = harness.host
     harness.onRelease = { #expect(!$0.isServing, "seed \(seed)") }
     _ = try harness.open(GuardFixtures.serve())

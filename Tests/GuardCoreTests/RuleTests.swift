@@ -90,7 +90,7 @@ struct RuleTests {
 
   @Test("a handshake waits until a killed guard's leftovers are removed, which is repeated")
   func leftovers() throws {
-    let harness = try GuardHarness(sendsHello: false, isMultiplexed: true)
+    let harness = try GuardHarness(sendsHello: false, returnsReports: true)
     harness.host.failingCalls = [.removeLeftovers]
     #expect(try !harness.open(GuardFixtures.serve()).isReady)
     (harness.host.failingCalls, harness.host.calls) = ([], [:])

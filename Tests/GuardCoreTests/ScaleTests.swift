@@ -9,7 +9,7 @@ import Testing
 @Suite("Many addresses")
 struct ScaleTests {
   private func holder(groups: Int) throws -> GuardHarness {
-    let harness = try GuardHarness(sendsHello: false, isMultiplexed: true)
+    let harness = try GuardHarness(sendsHello: false, returnsReports: true)
     let hellos = try (0..<groups).map { group in
       GuardRequest.serve(try GuardFixtures.hello((1...256 / groups).map { "10.77.\($0).\(group)" }))
     }

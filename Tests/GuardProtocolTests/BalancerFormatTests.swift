@@ -7,19 +7,18 @@ import Testing
 
 @Suite("Wire format of load balancers and flow copies")
 struct BalancerFormatTests {
-  @Test("one plain rule has the released encoding, and no other rule is sent in version 1")
+  @Test("one plain rule has the short encoding that 0.4.0 requires, and no other rule has")
   func releasedEncoding() throws {
     let target = PortForwardingRule.Target(try #require(IPAddress("10.0.0.9")), port: 81)
-    var rule = PortForwardingRule(port: 80, isUDP: true, seed: 7, targets: [target], buckets: [])
-    rule.evicted = [target]
+    let rule = PortForwardingRule(port: 80, isUDP: true, seed: 7, targets: [target], buckets: [])
     let released: [UInt8] = [
       1, 11, 1, 80, 0, 1, 7, 0, 0, 0, 1, 0, 0, 0, 4, 10, 0, 0, 9, 81, 0, 0, 0, 0, 0,
     ]
-    #expect(GuardRequest.forward(try #require([rule].inVersion1)).bytes == released)
+    #expect(GuardRequest.forward([rule]).bytes == released)
     #expect(GuardRequest.forward([]).bytes == [1, 11, 0])
     var (direct, sticky, sourced) = (rule, rule, rule)
     (direct.isDirect, sticky.hasClientAffinity, sourced.source) = (true, true, target.address)
-    for rules in [[direct], [sticky], [sourced], [rule, rule]] { #expect(rules.inVersion1 == nil) }
+    for rules in [[direct], [sticky], [sourced], [rule, rule]] { #expect(!rules.arePlain) }
   }
 
   @Test("the largest rules, observations and chunks fit")
@@ -32,13 +31,13 @@ struct BalancerFormatTests {
       (rule.source, rule.evicted) = (.unspecified(.v6), targets)
       return rule
     }
-    let packet = GuardPacket.multiplexed([.init(GuardRequest.forward(rules), on: 1)])
+    let packet = GuardPacket([.init(GuardRequest.forward(rules), on: 1)])
     #expect(packet.encoded[0].count <= Limits.packetBytes)
     #expect(try GuardPacket(decoding: packet.encoded[0][...]) == packet)
     var seen = BackendObservation(rules[0].listener, targets[0])
     (seen.traffic, seen.problem) = (BackendTraffic(), String(repeating: "x", count: 1000))
     let reply = GuardReply.backends(targets.map { _ in seen }, at: .distantFuture)
-    #expect(GuardPacket.multiplexed([.init(reply, on: 1)]).encoded[0].count <= Limits.packetBytes)
+    #expect(GuardPacket([.init(reply, on: 1)]).encoded[0].count <= Limits.packetBytes)
     var generator = RandomMessageGenerator(seed: 1)
     let hello = GuardHello(
       cluster: ClusterID(1, epoch: 1), node: NodeID(1),
@@ -48,7 +47,7 @@ struct BalancerFormatTests {
     let pin = GuardPin(Term(1), unit: .init(String(repeating: "x", count: 512), stopSeconds: 2))
     let pinned = GuardReply.pinned(
       PinRecord(pin, of: hello, forwarding: rules), rejection: seen.problem)
-    #expect(GuardPacket.multiplexed([.init(pinned, on: 1)]).encoded[0].count <= Limits.packetBytes)
+    #expect(GuardPacket([.init(pinned, on: 1)]).encoded[0].count <= Limits.packetBytes)
     let flows = Array(repeating: generator.flowOverride(16), count: Limits.copiedFlows + 1)
     let chunk = FlowChunk(0, of: flows, copy: 1)
     #expect(chunk.bytes.count <= FlowOverride.chunkBytes)

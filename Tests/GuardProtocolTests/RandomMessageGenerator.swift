@@ -127,7 +127,7 @@ struct RandomMessageGenerator {
     case 4: .released(term())
     case 5: .lost(term(), [.carrier, .deleted, .expired][Int(random.below(3))])
     case 6: .announced(term(), at: instant())
-    case 7: .carrier(random.chance(1, in: 2))
+    case 7: .draining(term())
     case 8: .renewed(term(), until: instant())
     case 9:
       .condition(

@@ -63,11 +63,9 @@ struct WireFormatTests {
       GuardPacket.Envelope(areSmall ? .close : generator.request(), on: $0)
     }
     var received: [GuardPacket<GuardRequest>.Envelope] = []
-    for bytes in GuardPacket.multiplexed(sent).encoded {
+    for bytes in GuardPacket(sent).encoded {
       #expect(bytes.count <= Limits.packetBytes)
-      if case .multiplexed(let part) = try GuardPacket<GuardRequest>(decoding: bytes[...]) {
-        received += part
-      }
+      received += try GuardPacket<GuardRequest>(decoding: bytes[...]).envelopes
     }
     #expect(received == sent)
   }
@@ -76,7 +74,7 @@ struct WireFormatTests {
   func mutatedMultiplexedPackets() throws {
     var generator = RandomMessageGenerator(seed: 6)
     for _ in 0..<2000 {
-      var bytes = try GuardPacket.multiplexed((0..<2).map { .init(try generator.reply(), on: $0) })
+      var bytes = try GuardPacket((0..<2).map { .init(try generator.reply(), on: $0) })
         .encoded[0]
       FuzzSeeds.record(bytes, for: "guard")
       bytes[Int(generator.random.below(UInt64(bytes.count)))] = generator.bytes(1)[0]
@@ -126,7 +124,7 @@ struct WireFormatTests {
     let flow = Flow(local: address, localPort: 1, remote: address, remotePort: 2)
     let flows = [Flow](repeating: flow, count: Limits.flows)
     #expect(
-      GuardPacket.multiplexed([.init(GuardRequest.tickle(flows), on: 1)]).encoded[0].count
+      GuardPacket([.init(GuardRequest.tickle(flows), on: 1)]).encoded[0].count
         <= Limits.packetBytes)
     var generator = RandomMessageGenerator(seed: 4)
     let status = GuardedAddressStatus(

@@ -59,29 +59,5 @@ extension KernelTests {
         }
       }
     }
-
-    @Test(
-      "an earlier release's resources are removed only after its guard exits", arguments: addresses)
-    func earlierRelease(text: String) async throws {
-      try await NamespaceLab.run(hosts: 1, text) { lab, vip in
-        let (host, interface) = (lab.hosts[0], try lab.hosts[0].interface())
-        try host.sh("for f in netdev ip; do nft add table $f quoin_\(vip.hexadecimal); done")
-        try host.withNamespace {
-          try InterfaceAddresses(owner: nil).add(vip, to: (interface.index, "eth0"), seconds: 60)
-          let socket = try PacketSocket(vip.family)
-          try socket.listen(PacketFilter(for: vip, captureLength: 512), on: interface.index)
-          try withExtendedLifetime(socket) { try lab.check(host.clean() == [], "it is skipped") }
-        }
-        try withExtendedLifetime(VIPProber(of: vip, on: host)) {
-          // A packet socket closes on a thread of its own.
-          var removed: [String] = []
-          _ = try NamespaceLab.wait(upTo: 5000) {
-            removed = try host.clean()
-            return !removed.isEmpty
-          }
-          try lab.check(removed.count == 3 && !host.has(vip), "an observer owns nothing")
-        }
-      }
-    }
   }
 }

@@ -10,8 +10,8 @@ final class FakeGuard {
   private let listener: Int32
   private var client: Int32 = -1
   private var unread: [GuardRequest] = []
-  /// The channel of the last packet, or nil if that was in protocol version 1.
-  var channel: UInt32?
+  /// The channel of the last packet.
+  private var channel: UInt32 = 0
 
   init(at path: String) throws {
     self.path = path
@@ -45,10 +45,8 @@ final class FakeGuard {
     var buffer = [UInt8](repeating: 0, count: Limits.packetBytes)
     let count = recv(client, &buffer, buffer.count, 0)
     guard count > 0 else { throw NoMessageError() }
-    switch try GuardPacket<GuardRequest>(decoding: buffer[..<count]) {
-    case .single(let request): (unread, channel) = ([request], nil)
-    case .multiplexed(let all): (unread, channel) = (all.map(\.message), all.last?.channel)
-    }
+    let all = try GuardPacket<GuardRequest>(decoding: buffer[..<count]).envelopes
+    (unread, channel) = (all.map(\.message), all.last?.channel ?? channel)
     return try receive()
   }
 
@@ -62,11 +60,16 @@ final class FakeGuard {
   }
 
   func send(_ replies: GuardReply...) {
-    let multiplexed = channel.map { id in GuardPacket.multiplexed(replies.map { .init($0, on: id) })
-    }
-    for packet in multiplexed?.encoded ?? replies.map(\.bytes) {
-      _ = Glibc.send(client, packet, packet.count, Int32(MSG_NOSIGNAL))
-    }
+    GuardPacket(replies.map { .init($0, on: channel) }).encoded.forEach(send(packet:))
+  }
+
+  func reject(because reason: String) {
+    send(packet: GuardReply.unusable(reason).bytes)
+    disconnect()
+  }
+
+  private func send(packet: [UInt8]) {
+    _ = Glibc.send(client, packet, packet.count, Int32(MSG_NOSIGNAL))
   }
 
   /// Accepts the handshake, with conditions that do not become outdated.

@@ -90,26 +90,17 @@ struct InterfaceVIPDriverTests {
     try await node.stop()
   }
 
-  @Test("a guard of release 0.2.0 is used in its protocol, and its link state is reported")
-  func releasedGuard() async throws {
-    let node = try await InterfaceVIPHarness("legacy")
+  @Test("the reason for which a guard rejects the connection is reported")
+  func rejectedConnection() async throws {
+    let node = try await InterfaceVIPHarness("rejected")
     let vipguard = try FakeGuard(at: node.path)
     let started = node.start()
     try vipguard.accept()
-    let handshake = try vipguard.receive()
-    vipguard.channel = nil
-    vipguard.send(.unusable("invalid message from kvnode: unknown version 2"))
-    vipguard.disconnect()
-    try vipguard.accept()
-    #expect(try vipguard.receive() == handshake && vipguard.channel == nil)
-    vipguard.send(try ready())
+    _ = try vipguard.receive()
+    vipguard.reject(because: "user 7 is not allowed")
     try await started.get()
-    try await node.perform(.claim(Term(1), until: node.now + .seconds(60))).get()
-    vipguard.send(.claimed(Term(1)))
-    try await waitFor(.claimed(Term(1)), at: node)
-    vipguard.send(.carrier(false), .carrier(true))
-    for _ in 0..<2000 where node.problems.count < 2 { usleep(1000) }
-    #expect(node.problems == ["the link is down; see ip link show", nil])
+    for _ in 0..<2000 where node.problems.isEmpty { usleep(1000) }
+    #expect(node.problems.first??.contains("user 7 is not allowed") == true)
     try await node.stop()
   }
 

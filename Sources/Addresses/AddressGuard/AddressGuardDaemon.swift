@@ -20,19 +20,10 @@ package enum AddressGuardDaemon {
     let pins = PinDirectory(socket: path)
     defer { pins.removeIfEmpty() }
     try ProcessCapabilities.dropAllExceptNetwork()
-    raiseFileLimit()
     let loop = try GuardEventLoop(listener, signals: signals, pins: pins, settings: settings)
     _ = process_notify("READY=1\nSTATUS=waiting for kvnode at \(path)")
     try loop.run()
     _ = process_notify("STOPPING=1")
-  }
-
-  /// Raises the limit on open files, because protocol version 1 needs a socket for each address.
-  private static func raiseFileLimit() {
-    var limit = rlimit()
-    guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
-    limit.rlim_cur = limit.rlim_max
-    _ = setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
   }
 
   /// Removes the addresses and nftables rules that earlier vipguard processes left on this host.

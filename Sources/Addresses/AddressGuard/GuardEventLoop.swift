@@ -148,7 +148,9 @@ final class GuardEventLoop {
       guard let connection = connections[socket] else { return }
       for bytes in packet.encoded { connection.send(bytes) }
       if connection.unsentBytes > 0 { congested.insert(socket) }
-    case .close(let socket): remove(socket)
+    case .close(let socket, let rejection):
+      if let rejection { connections[socket]?.send(GuardReply.unusable(rejection).bytes) }
+      remove(socket)
     case .sendReleaseNotice(let bytes): peers.broadcast(bytes)
     case .log(let line): logLine(line)
     }
@@ -176,12 +178,6 @@ final class GuardEventLoop {
 
 extension GuardPacket<GuardRequest> {
   fileprivate var hasReleaseNotice: Bool {
-    func isNotice(_ request: GuardRequest) -> Bool {
-      if case .releaseNotice = request { true } else { false }
-    }
-    return switch self {
-    case .single(let request): isNotice(request)
-    case .multiplexed(let envelopes): envelopes.contains { isNotice($0.message) }
-    }
+    envelopes.contains { if case .releaseNotice = $0.message { true } else { false } }
   }
 }

@@ -16,8 +16,8 @@ enum Limits {
   static let socketTimeSlice = TimeSpan.milliseconds(2)
   /// The listen(2) backlog: one kvnode, plus others that will be rejected.
   static let backlog: Int32 = 4
-  /// The maximum number of ready descriptors handled per event-loop iteration. It covers a
-  /// socket for each address, as in protocol version 1, plus vipguard's own descriptors.
+  /// The maximum number of ready descriptors handled per event-loop iteration. It covers all
+  /// of vipguard's own.
   static let descriptorsPerIteration = 1024
   /// The maximum number of events read from one source before the event loop moves on to the other
   /// sources.

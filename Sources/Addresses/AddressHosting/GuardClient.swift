@@ -290,7 +290,7 @@ struct GuardClient: Sendable {
     case .updated(let rejection):
       if let hello = pendingUpdate.take(), rejection == nil { handshake = .serve(hello) }
       updateRejection = rejection.map { ($0, context.now + Limits.updateRetry) }
-    case .claimed, .renewed, .refused, .lost, .released, .carrier, .backends, .flows,
+    case .claimed, .renewed, .refused, .lost, .released, .backends, .flows,
       .flowCopyProblem, .path:
       break
     }

@@ -46,7 +46,6 @@ final class GuardLogger {
     case .released(let term): write("\(name)released the address held in term \(term.number)")
     case .lost(let term, let loss):
       write("\(name)lost the address held in term \(term.number): \(loss)")
-    case .carrier(let isUp): write(name + (isUp ? "the link is up" : "the link is down"))
     case .conflict(let address, let host):
       writeOnce("address conflict: \(host) claims \(address); remove the address from that host")
     case .flowCopyProblem(let problem): if let problem { writeOnce(name + problem) }

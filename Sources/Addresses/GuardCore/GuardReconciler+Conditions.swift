@@ -59,14 +59,12 @@ extension GuardReconciler {
     guard channel.hasCarrier else { return (.isFalse, usability(of: channel).reason) }
     let check = TrafficCheck(kernel: kernel, host: host, queries: queries, settings: settings)
     do throws(HostNetworkError) {
-      if channel.isMultiplexed {
-        let backends = try check.backends(of: channel)
-        // A new backend's MAC address is usually resolved long before the next periodic check.
-        if backends != channel.health.backends, channel.forwarding.contains(where: \.isDirect) {
-          observations.request()
-        }
-        channel.health.backends = backends
+      let backends = try check.backends(of: channel)
+      // A new backend's MAC address is usually resolved long before the next periodic check.
+      if backends != channel.health.backends, channel.forwarding.contains(where: \.isDirect) {
+        observations.request()
       }
+      channel.health.backends = backends
       // The repair budget bounds this loop.
       while let link = try check.linkWithoutForwarding(for: channel) {
         guard channel.addresses[0].family == .v4, sysctls.repair(link) else {
@@ -74,9 +72,7 @@ extension GuardReconciler {
             settings.forwarding.contains(channel.addresses[0].family)
             ? "vipguard cannot keep it on; see its log, and check what else sets the sysctl"
             : "run kvctl setup --balancer"
-          let reason = "IP forwarding is off on \(link.name): \(remedy)"
-          if !channel.isMultiplexed { reject(channel, because: reason) }
-          return (.isFalse, reason)
+          return (.isFalse, "IP forwarding is off on \(link.name): \(remedy)")
         }
         queries.invalidate()
       }
@@ -95,25 +91,12 @@ extension GuardReconciler {
     let isTrafficNew = logChange(from: channel.health.reportedTraffic, to: traffic, on: channel)
     (channel.health.reportedUsable, channel.health.reportedTraffic) = (usable, traffic)
     let isReady = channel.isFenced && obstacle(to: channel) == nil && doubt(about: channel) == nil
-    guard channel.isMultiplexed else { return reportInVersion1(channel, usable, isReady: isReady) }
     if isUsableNew || isTrafficNew || channel.health.isRepeatDue {
       channel.health.isRepeatDue = false
       send(.condition(usable), on: channel)
       send(.condition(traffic), on: channel)
     }
     if isReady { reportStatuses(of: channel) }
-  }
-
-  /// Version 1 has no conditions. A problem ends the channel, and kvnode repeats the handshake.
-  private func reportInVersion1(_ channel: GuardChannel, _ usable: HostCondition, isReady: Bool) {
-    if channel.health.reportedStatuses == nil {
-      guard isReady else { return reject(channel, because: usable.reason) }
-      reportStatuses(of: channel)
-    }
-    if let reason = obstacle(to: channel) { return reject(channel, because: reason) }
-    guard channel.hasCarrier != channel.health.reportedCarrier else { return }
-    channel.health.reportedCarrier = channel.hasCarrier
-    send(.carrier(channel.hasCarrier), on: channel)
   }
 
   private func reportStatuses(of channel: GuardChannel) {

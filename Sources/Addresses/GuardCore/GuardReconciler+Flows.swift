@@ -11,7 +11,7 @@ extension GuardReconciler {
     if !scans.isInPass {
       // A scan that began before the flows were restored would erase the standbys' copies.
       let holders = channels.all.filter { $0.lease?.isForwarding == true }
-      for channel in holders { channel.lease?.isInScan = channel.isMultiplexed }
+      for channel in holders { channel.lease?.isInScan = true }
       scans.beginPass(at: start, repeats: !holders.isEmpty)
     }
     var isScanned = true

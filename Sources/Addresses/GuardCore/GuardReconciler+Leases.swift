@@ -113,7 +113,7 @@ extension GuardReconciler {
     for channel in renewed {
       // Without a fence, the lifetime is all that the kernel knows of the lease.
       if rules.isAbsent, let lease = channel.lease { maintain(channel, under: lease) }
-      guard let lease = channel.lease, channel.isMultiplexed else { continue }
+      guard let lease = channel.lease else { continue }
       send(.renewed(lease.term, until: lease.until), on: channel)
     }
   }

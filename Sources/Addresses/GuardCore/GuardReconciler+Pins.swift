@@ -10,9 +10,7 @@ import RaftTypes
 extension GuardReconciler {
   /// Returns the rejection, if any.
   func pin(_ channel: GuardChannel, as wanted: GuardPin) -> String? {
-    guard !channel.isVIP, channel.isMultiplexed else {
-      return "only a service address can be pinned"
-    }
+    guard !channel.isVIP else { return "only a service address can be pinned" }
     guard let lease = channel.lease, lease.isPinned || lease.term == wanted.term,
       lease.unconfirmed == nil, kernel.now() < lease.until
     else { return "this host has no lease on \(channel.addresses[0])" }
@@ -162,7 +160,7 @@ extension GuardReconciler {
   /// Connects a handshake to the pin of its first address, and returns whether there is one. The
   /// pin keeps its group, because a kvnode that is replaying its log may name an outdated one.
   func attachToPin(_ new: GuardChannel) -> Bool {
-    guard !new.isVIP, new.isMultiplexed, let channel = channels[new.addresses[0]],
+    guard !new.isVIP, let channel = channels[new.addresses[0]],
       channel.endpoint == .detached, channel.addresses[0] == new.addresses[0]
     else { return false }
     if case let hello = new.hello, hello.cluster.number == channel.hello.cluster.number {

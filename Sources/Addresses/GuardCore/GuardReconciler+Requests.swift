@@ -56,12 +56,8 @@ extension GuardReconciler {
   }
 
   private func open(_ endpoint: GuardChannel.Endpoint, with request: GuardRequest) {
-    guard let hello = request.hello else {
-      // In version 2, this is a late message for a channel that has ended.
-      guard endpoint.number == nil else { return }
-      return close(
-        endpoint.socket, because: "protocol error: request received before the handshake")
-    }
+    // Any other request is a late one, for a channel that has ended.
+    guard let hello = request.hello else { return }
     let channel = GuardChannel(hello, isVIP: request == .hello(hello), at: endpoint)
     guard !attachToPin(channel) else { return }
     if let reason = channels.rejection(of: channel) ?? unknownPin(on: channel) {
@@ -102,15 +98,11 @@ extension GuardReconciler {
   func reject(_ channel: GuardChannel, because reason: String) {
     send(.unusable(reason), on: channel)
     if channels[channel.endpoint] === channel { end(channel, notifying: false) }
-    guard !channel.isMultiplexed else { return }
-    forget(channel.endpoint.socket, notifying: false)
-    outbox.closing.append(channel.endpoint.socket)
   }
 
   func close(_ socket: GuardSocketID, because reason: String) {
     forget(socket, notifying: false)
-    outbox.append(.unusable(reason), to: .init(socket: socket, number: nil))
-    outbox.closing.append(socket)
+    outbox.closing.append((socket, reason))
   }
 
   func forget(_ socket: GuardSocketID, notifying: Bool) {

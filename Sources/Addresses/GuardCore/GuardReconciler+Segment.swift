@@ -61,7 +61,7 @@ extension GuardReconciler {
 
   /// A host that could not take the address has nothing to say about its path.
   func beginPathCheck(of channel: GuardChannel) {
-    guard channel.isMultiplexed, usability(of: channel).status == .isTrue else { return }
+    guard usability(of: channel).status == .isTrue else { return }
     let known = paths.watched
     do throws(HostNetworkError) { try paths.begin(channel, in: host) } catch {
       log.writeOnce(error.description)

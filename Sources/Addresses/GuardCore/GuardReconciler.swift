@@ -79,7 +79,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   /// The socket to read first, because the VIP has the shortest lease.
   package var vipSocket: GuardSocketID? { channels.vip?.endpoint.socket }
 
-  /// Accepts or closes a new socket. A rejection uses protocol version 1, which every kvnode reads.
+  /// Accepts or closes a new socket.
   package func connect(_ socket: GuardSocketID, process: Int32, user: UInt32) {
     guard let reason = channels.rejection(ofProcess: process, user: user) else {
       channels.sockets[socket] = (process, user)
@@ -95,12 +95,8 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   {
     guard channels.sockets[socket] != nil else { return }
     var batch = RequestBatch()
-    switch packet {
-    case .single(let request): accept(request, at: .init(socket: socket, number: nil), into: &batch)
-    case .multiplexed(let envelopes):
-      for envelope in envelopes {
-        accept(envelope.message, at: .init(socket: socket, number: envelope.channel), into: &batch)
-      }
+    for envelope in packet.envelopes {
+      accept(envelope.message, at: .init(socket: socket, number: envelope.channel), into: &batch)
     }
     try commit()
     confirmRenewals(of: batch.renewed)
@@ -123,8 +119,8 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   /// Ends the socket's channels.
   /// - Parameter isDead: whether kvnode closed it. Otherwise kvnode notifies its peers itself.
   package func disconnect(_ socket: GuardSocketID, isDead: Bool) throws(AddressReleaseError) {
-    if isDead, let channel = channels.all.first(where: { $0.endpoint.socket == socket }) {
-      log.write("\(channel.isMultiplexed ? "" : channel.logPrefix)kvnode has disconnected")
+    if isDead, channels.all.contains(where: { $0.endpoint.socket == socket }) {
+      log.write("kvnode has disconnected")
     }
     forget(socket, notifying: isDead)
     try commit()
@@ -174,7 +170,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   package func shutDown() throws(AddressReleaseError) {
     for socket in channels.sockets.keys {
       forget(socket, notifying: false)
-      outbox.closing.append(socket)
+      outbox.closing.append((socket, nil))
     }
     try commit()
     for _ in 0..<Limits.cleanupStepsAtExit where channels.all.contains(where: \.needsRepair) {

@@ -46,9 +46,10 @@ enum Limits {
   static let announcementSpacing = TimeSpan.milliseconds(300)
   /// How many distinct lines are remembered for suppression: a few for each channel.
   static let suppressedLogLines = 1024
-  /// The VIP and 256 service addresses, twice over for those that are being replaced. Protocol
-  /// version 1 needs as many sockets.
+  /// The VIP and 256 service addresses, twice over for those that are being replaced.
   static let channels = 514
+  /// kvnode uses one socket, and opens the next before vipguard may have seen that one close.
+  static let sockets = 8
   /// How many addresses' terms are remembered before those without a channel are forgotten.
   static let rememberedTerms = 4096
   /// The shortest gap between observations that events cause, so that a busy routing daemon cannot

@@ -1,6 +1,6 @@
 package import BinaryCodec
 
-/// A request or a reply. Its own encoding is a complete packet of protocol version 1.
+/// A request or a reply.
 package protocol GuardMessage: Hashable, Sendable {
   var bytes: [UInt8] { get }
   init(packet: Bytes) throws(BinaryDecodingError)
@@ -16,7 +16,10 @@ extension GuardReply: GuardMessage {}
 /// never reuses a channel's number, and both sides ignore messages for a channel that has ended.
 ///
 ///     version 2 u8 | count u32 | count × (channel u32 | length u32 | message)
-package enum GuardPacket<Message: GuardMessage>: Hashable, Sendable {
+///
+/// Channels share a socket, so that one system call renews hundreds of addresses. To reject a whole
+/// socket, vipguard sends a bare `GuardReply.unusable` in place of a packet, and closes it.
+package struct GuardPacket<Message: GuardMessage>: Hashable, Sendable {
   package struct Envelope: Hashable, Sendable {
     package let channel: UInt32
     package let message: Message
@@ -26,18 +29,14 @@ package enum GuardPacket<Message: GuardMessage>: Hashable, Sendable {
     }
   }
 
-  /// Version 1, as in release 0.2.0: each channel has a socket of its own. vipguard replies in the
-  /// version of the request, and sends neither `renewed` nor `condition` in this one.
-  case single(Message)
-  /// Version 2: channels share a socket, so that one system call renews hundreds of addresses.
-  case multiplexed([Envelope])
+  package let envelopes: [Envelope]
+
+  package init(_ envelopes: [Envelope]) { self.envelopes = envelopes }
 
   package init(decoding packet: Bytes) throws(BinaryDecodingError) {
-    guard packet.first == Limits.multiplexedVersion else {
-      self = .single(try Message(packet: packet))
-      return
-    }
-    var reader = ByteReader(packet.dropFirst())
+    var reader = ByteReader(packet)
+    let version = try reader.readUInt8()
+    guard version == Limits.packetVersion else { throw .unknown("version", value: UInt64(version)) }
     var envelopes: [Envelope] = []
     for _ in 0..<(try reader.readCount(limit: Limits.messagesPerPacket)) {
       let channel = try reader.readUInt32()
@@ -45,20 +44,13 @@ package enum GuardPacket<Message: GuardMessage>: Hashable, Sendable {
       envelopes.append(Envelope(message, on: channel))
     }
     try reader.finish()
-    self = .multiplexed(envelopes)
+    self.init(envelopes)
   }
 
   /// The encoding, split into as many packets as the limits require.
   package var encoded: [[UInt8]] {
-    switch self {
-    case .single(let message): [message.bytes]
-    case .multiplexed(let envelopes): Self.encode(envelopes[...])
-    }
-  }
-
-  private static func encode(_ envelopes: ArraySlice<Envelope>) -> [[UInt8]] {
     var packets: [[UInt8]] = []
-    var rest = envelopes
+    var rest = envelopes[...]
     while !rest.isEmpty {
       var body = ByteWriter()
       var count = 0
@@ -71,7 +63,7 @@ package enum GuardPacket<Message: GuardMessage>: Hashable, Sendable {
         count += 1
       }
       var header = ByteWriter()
-      header.write(Limits.multiplexedVersion)
+      header.write(Limits.packetVersion)
       header.write(UInt32(count))
       packets.append(header.bytes + body.bytes)
       rest.removeFirst(count)

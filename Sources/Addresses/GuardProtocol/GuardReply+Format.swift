@@ -5,8 +5,9 @@ internal import RaftTypes
 
 extension GuardReply {
   private enum WireTag: UInt8 {
-    case ready = 1, unusable, claimed, refused, released, lost, announced, conflict, carrier,
-      detected, renewed, condition, backends, flows, flowCopyProblem, updated, draining, pinned,
+    case ready = 1, unusable, claimed, refused, released, lost, announced, conflict
+    case detected = 10
+    case renewed, condition, backends, flows, flowCopyProblem, updated, draining, pinned,
       path
   }
 
@@ -48,7 +49,6 @@ extension GuardReply {
     case .pinned(let record, let rejection):
       writer.write(optional: record) { $0.write(sized: $1.bytes) }
       writer.write(optional: rejection) { $0.write(message: $1) }
-    case .carrier(let hasCarrier): writer.write(hasCarrier)
     case .conflict(let address, let hardware):
       address.write(to: &writer)
       writer.write(raw: hardware.bytes)
@@ -67,7 +67,6 @@ extension GuardReply {
     case .lost: .lost
     case .announced: .announced
     case .conflict: .conflict
-    case .carrier: .carrier
     case .detected: .detected
     case .renewed: .renewed
     case .condition: .condition
@@ -122,7 +121,6 @@ extension GuardReply {
         ? PinRecord(decoding: reader.readSized(limit: Limits.packetBytes)) : nil
       self = .pinned(record, rejection: try reader.readOptionalMessage())
     case .path: self = .path(try PathObservation(from: &reader))
-    case .carrier: self = .carrier(try reader.readBool())
     case .detected: self = .detected(try reader.readBool() ? try reader.readHardwareAddress() : nil)
     case .conflict:
       self = .conflict(try IPAddress(from: &reader), try reader.readHardwareAddress())

@@ -4,8 +4,8 @@ package import RaftTypes
 
 /// A message from vipguard to kvnode.
 package enum GuardReply: Hashable, Sendable {
-  /// The handshake succeeded. Carries one status per address, in handshake order. In version 2,
-  /// conditions explain why it has not come yet, and it is repeated when a status changes.
+  /// The handshake succeeded. Carries one status per address, in handshake order. Conditions
+  /// explain why it has not come yet, and it is repeated when a status changes.
   case ready([GuardedAddressStatus])
   /// vipguard cannot serve the request and ends the channel. The string gives the reason.
   case unusable(String)
@@ -21,9 +21,6 @@ package enum GuardReply: Hashable, Sendable {
   case lost(Term, AddressLossReason)
   /// The addresses acquired in the given term were announced by ARP or NDP at the given time.
   case announced(Term, at: Instant)
-  /// Whether the interfaces of all addresses have carrier. vipguard sends this whenever the value
-  /// changes, and also right after `ready` if there is no carrier. Version 1 only.
-  case carrier(Bool)
   /// The host with this MAC address claims one of the addresses.
   case conflict(IPAddress, HardwareAddress)
   /// The result of `detect`: the MAC address of a conflicting host, or nil if there is none.

@@ -18,11 +18,10 @@ extension GuardRequest {
     switch self {
     case .hello(let hello), .serve(let hello), .update(let hello): hello.write(to: &writer)
     case .probe, .detect, .close: break
-    // An announcement for a term that nobody holds. An older vipguard ignores it, whereas an
-    // unknown tag would make it close the socket.
+    // This shares the tag of an announcement, with a term that nobody holds.
     case .checkPath: writer.write(Term.zero.number)
     case .forward(let rules) where kind == .forward:
-      writer.write(optional: rules.first) { $1.writeVersion1(to: &$0) }
+      writer.write(optional: rules.first) { $1.writePlain(to: &$0) }
     case .forward(let rules): rules.write(to: &writer)
     case .flows(let chunk): writer.write(flowChunk: chunk)
     case .pin(let pin): pin.write(to: &writer)
@@ -51,7 +50,7 @@ extension GuardRequest {
     case .probe: .probe
     case .detect: .detect
     case .close: .close
-    case .forward(let rules): rules.inVersion1 == rules ? .forward : .forwardList
+    case .forward(let rules): rules.arePlain ? .forward : .forwardList
     case .flows: .flows
     case .update: .update
     case .claim: .claim
@@ -83,7 +82,7 @@ extension GuardRequest {
     case .detect: self = .detect
     case .close: self = .close
     case .forward:
-      self = .forward(try reader.readBool() ? [try PortForwardingRule(version1From: &reader)] : [])
+      self = .forward(try reader.readBool() ? [try PortForwardingRule(plainFrom: &reader)] : [])
     case .forwardList:
       self = .forward(try [PortForwardingRule](from: &reader))
       guard self.kind == kind else { throw .inconsistent("a plain rule in the list encoding") }

@@ -49,7 +49,7 @@ package enum GuardRequest: Hashable, Sendable {
   /// Run RFC 5227 conflict detection. The reply is `detected`, unless a claim arrives first.
   case detect
   /// Resolve the addresses, unless this host holds them, and the gateway. The reply is `path`, or
-  /// nothing if the check is inconclusive or vipguard is too old.
+  /// nothing if the check is inconclusive.
   case checkPath
   /// Replace all load balancers of the first address in the handshake, also on a standby. Forwarded
   /// traffic is still subject to the nftables fence. The replies are `backends` and the condition

@@ -1,9 +1,10 @@
 /// Message size limits. Both ends run on one host; the limits keep a bug in
 /// one from exhausting the other's memory.
 package enum Limits {
-  /// The first byte of a packet: see `GuardPacket`.
+  /// The first byte of a message.
   static let version: UInt8 = 1
-  static let multiplexedVersion: UInt8 = 2
+  /// The first byte of a `GuardPacket`.
+  static let packetVersion: UInt8 = 2
   /// Two conditions for each of 256 service addresses fit in one packet.
   static let messagesPerPacket = 512
   /// Maximum number of addresses in one handshake: a service address and its group.
@@ -35,8 +36,8 @@ package enum Limits {
   /// The most targets of a load balancer: 64 backends and a fallback. The rules of an address fit
   /// in one packet.
   static let targets = 65
-  /// What the vipguard of release 0.2.0 accepts.
-  static let version1Targets = 64
+  /// The most targets of a load balancer in the short encoding.
+  static let plainTargets = 64
   /// The first byte of a `PinRecord`.
   static let pinRecordVersion: UInt8 = 1
   /// The first byte of a `FlowChunk`.

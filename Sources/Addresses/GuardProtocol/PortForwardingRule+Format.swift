@@ -1,24 +1,21 @@
 internal import BinaryCodec
-package import NetworkTypes
+internal import NetworkTypes
 
 extension [PortForwardingRule] {
-  /// The rules as protocol version 1 can express them, or nil if it cannot. Evictions are left out:
-  /// UDP flows then stay on a dead backend, as they do in that release.
-  package var inVersion1: [PortForwardingRule]? {
-    guard var rule = first else { return [] }
-    guard count == 1, !rule.isDirect, !rule.hasClientAffinity, rule.source == nil,
-      !rule.resetsConnections,
-      rule.targets.count <= Limits.version1Targets
-    else { return nil }
-    rule.evicted = []
-    return [rule]
+  /// Whether the rules have the short encoding. A vipguard of 0.4.0 accepts no other for them.
+  package var arePlain: Bool {
+    count <= 1
+      && allSatisfy {
+        !$0.isDirect && !$0.hasClientAffinity && $0.source == nil && !$0.resetsConnections
+          && $0.evicted.isEmpty && $0.targets.count <= Limits.plainTargets
+      }
   }
 
   func write(to writer: inout ByteWriter) {
     precondition(count <= Element.maxPerAddress, "GuardRequest: \(count) forwarding rules")
     writer.write(UInt32(count))
     for rule in self {
-      rule.writeVersion1(to: &writer)
+      rule.writePlain(to: &writer)
       writer.write(rule.isDirect)
       writer.write(UInt8((rule.hasClientAffinity ? 1 : 0) | (rule.resetsConnections ? 2 : 0)))
       writer.write(optional: rule.source) { $1.write(to: &$0) }
@@ -31,7 +28,7 @@ extension [PortForwardingRule] {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self = []
     for _ in 0..<(try reader.readCount(limit: Element.maxPerAddress)) {
-      var rule = try Element(version1From: &reader, targetLimit: Limits.targets)
+      var rule = try Element(plainFrom: &reader, targetLimit: Limits.targets)
       guard !contains(where: { $0.listener == rule.listener }) else {
         throw .inconsistent("two load balancers on \(rule.listener)")
       }
@@ -50,7 +47,7 @@ extension [PortForwardingRule] {
 }
 
 extension PortForwardingRule {
-  func writeVersion1(to writer: inout ByteWriter) {
+  func writePlain(to writer: inout ByteWriter) {
     listener.write(to: &writer)
     writer.write(seed)
     writer.write(UInt32(targets.count))
@@ -58,7 +55,7 @@ extension PortForwardingRule {
     writer.write(sized: buckets)
   }
 
-  init(version1From reader: inout ByteReader, targetLimit: Int = Limits.version1Targets)
+  init(plainFrom reader: inout ByteReader, targetLimit: Int = Limits.plainTargets)
     throws(BinaryDecodingError)
   {
     let (listener, seed) = (try ListenerPort(from: &reader), try reader.readUInt32())

@@ -61,7 +61,6 @@ enum Limits {
   static let routePollMicroseconds: UInt32 = 500
   /// Maximum bytes captured per Ethernet frame. ARP needs 42. NDP needs 78, which leaves room for
   /// 22 eight-byte options; in practice the link-layer address is the first option.
-  /// It must differ from `LegacyGuards.captureLength`.
   static let frame = 256
   /// Maximum number of ARP or NDP frames processed per read, so that a flood cannot delay lease
   /// renewals. 64 frames take less than a millisecond.

@@ -6,14 +6,6 @@ import Testing
 
 @Suite("Fence table names")
 struct FenceTableNameTests {
-  @Test("the address can be parsed from its table name")
-  func roundTrip() throws {
-    for text in ["10.77.0.100", "0.0.0.0", "255.1.2.3", "fd00::100", "::"] {
-      let address = try #require(IPAddress(text))
-      #expect(LegacyGuards.address(ofTable: "quoin_" + address.hexadecimal) == address)
-    }
-  }
-
   @Test(
     "other tables are left alone",
     arguments: [
@@ -22,7 +14,7 @@ struct FenceTableNameTests {
       "quoin_guard_+7", "quoin_guard_07", "quoin_guard_7x",
     ])
   func unrelatedTables(_ name: String) {
-    #expect(LegacyGuards.address(ofTable: name) == nil && GuardID(table: name) == nil)
+    #expect(GuardID(table: name) == nil)
   }
 
   @Test("only a privileged netfilter socket proves that a guard runs")
@@ -39,9 +31,6 @@ struct FenceTableNameTests {
     for _ in 0..<5000 {
       let name = "quoin_" + (0..<random.below(9)).map { _ in parts[Int(random.below(10))] }.joined()
       if let id = GuardID(table: name) { #expect(id.table == name) }
-      if let address = LegacyGuards.address(ofTable: name) {
-        #expect("quoin_" + address.hexadecimal == name)
-      }
       #expect(GuardID.running(in: name).count <= 1)
     }
   }

@@ -14,7 +14,7 @@ final class LabGuard {
     kernel: network,
     settings: GuardSettings(networks: ["10.77.0.0/24", "fd77::/64"].compactMap { IPNetwork($0) })
   ) { [unowned self] in
-    if case .send(.multiplexed(let envelopes), _) = $0 { replies += envelopes.map(\.message) }
+    if case .send(let packet, _) = $0 { replies += packet.envelopes.map(\.message) }
   }
   private var replies: [GuardReply] = []
 
@@ -33,7 +33,7 @@ final class LabGuard {
 
   func send(_ request: GuardRequest) throws {
     try host.withNamespace {
-      try reconciler.receive(.multiplexed([.init(request, on: 1)]), from: 1)
+      try reconciler.receive(GuardPacket([.init(request, on: 1)]), from: 1)
     }
   }
 

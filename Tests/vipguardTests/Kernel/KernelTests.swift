@@ -23,11 +23,20 @@ struct KernelTests {
       kernel: host,
       settings: GuardSettings(networks: [IPNetwork(address, length: 8)].compactMap(\.self))
     ) { [unowned self] in
-      if case .send(.single(let reply), _) = $0 { replies.append(reply) }
+      guard case .send(let packet, _) = $0 else { return }
+      for reply in packet.envelopes.map(\.message) {
+        switch reply {
+        case .condition(let found): problem[found.kind] = found.reason
+        case .renewed, .backends, .flows: break
+        default: replies.append(reply)
+        }
+      }
     }
     let neighbor: NeighborDiscoverySocket
     let address: IPAddress
-    private(set) var rejection: String?
+    /// Why the guard cannot use the address.
+    var rejection: String? { problem[.addressUsable].flatMap { $0.isEmpty ? nil : $0 } }
+    private(set) var problem: [HostCondition.Kind: String] = [:]
     private var replies: [GuardReply] = []
 
     init(_ text: String, on interface: String = "eth0", in network: IsolatedNetwork) throws {
@@ -41,13 +50,11 @@ struct KernelTests {
       let hello = GuardHello(
         cluster: ClusterID(1, epoch: 1), node: NodeID(1),
         addresses: [.init(address: address, interface: interface)], lifetimeSeconds: 60, port: 7379)
-      if case .unusable(let reason) = try (send(.serve(hello)) + runIteration()).first {
-        rejection = reason
-      }
+      _ = try send(.serve(hello)) + runIteration()
     }
 
     func send(_ request: GuardRequest) throws -> [GuardReply] {
-      try reconciler.receive(.single(request), from: 1)
+      try reconciler.receive(GuardPacket([.init(request, on: 1)]), from: 1)
       defer { replies = [] }
       return replies
     }

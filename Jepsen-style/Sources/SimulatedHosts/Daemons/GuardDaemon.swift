@@ -108,7 +108,7 @@ final class GuardDaemon {
   private func perform(_ output: GuardOutput) {
     switch output {
     case .send(let packet, let id): sockets[id]?.socket.reply(packet)
-    case .close(let id): sockets.remove(id)?.socket.reply(nil)
+    case .close(let id, _): sockets.remove(id)?.socket.reply(nil)
     case .sendReleaseNotice(let bytes): onReleaseNotice(bytes)
     case .log(let line): kernel.context.note("vipguard: \(line)")
     }

@@ -85,7 +85,7 @@ final class HostingDriver<Reconciler: HostReconciler> {
       let hasClaim = link.unsent.contains { if case .claim = $0.message { true } else { false } }
       let stalls = hasClaim && host.stallsClaims && host.context.random.chance(1, in: 16)
       link.socket.request(
-        .multiplexed(link.unsent), within: stalls ? Limits.claimStall : Limits.socketDelay)
+        GuardPacket(link.unsent), within: stalls ? Limits.claimStall : Limits.socketDelay)
       if link.channels.isEmpty { links.remove(at: index).socket.request(nil) }
     }
   }
@@ -93,7 +93,7 @@ final class HostingDriver<Reconciler: HostReconciler> {
   private func read(_ packet: GuardPacket<GuardReply>?, from link: UInt32) {
     guard let index = links.firstIndex(where: { $0.id == link }) else { return }
     update { reconciler, now in
-      if case .multiplexed(let envelopes) = packet {
+      if let envelopes = packet?.envelopes {
         for reply in envelopes { reconciler.handle(.reply(reply.channel, reply.message), at: now) }
         return
       }

@@ -59,7 +59,7 @@ final class SupervisorDaemon: UnitHost {
 
   private func read(_ packet: GuardPacket<GuardRequest>?) {
     var host = self
-    if case .multiplexed(let envelopes) = packet {
+    if let envelopes = packet?.envelopes {
       for envelope in envelopes {
         channel = envelope.channel
         supervisor.receive(envelope.message, on: &host, at: context.now)
@@ -73,7 +73,7 @@ final class SupervisorDaemon: UnitHost {
   private func step() {
     var host = self
     let replies = supervisor.step(on: &host, at: context.now)
-    if !replies.isEmpty { socket?.reply(.multiplexed(replies.map { .init($0, on: channel) })) }
+    if !replies.isEmpty { socket?.reply(GuardPacket(replies.map { .init($0, on: channel) })) }
     guard !supervisor.isFinished else { return kill() }
     watchdogDeadline = context.now + supervisor.watchdogTimeout(at: context.now)
     process?.wake(at: supervisor.nextStep) { [unowned self] in step() }

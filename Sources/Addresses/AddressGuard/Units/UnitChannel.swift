@@ -1,13 +1,11 @@
 import Glibc
 import GuardProtocol
 
-/// The supervisor's connection to kvnode. The first handshake selects its one channel and its
-/// packet version.
+/// The supervisor's connection to kvnode. The first handshake selects its one channel.
 struct UnitChannel {
   private let socket: SeqPacketSocket
   private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.packetBytes)
-  private var hasHandshake = false
-  /// Nil in version 1.
+  /// Nil before the handshake.
   private var channel: UInt32?
   private var backlog: [[UInt8]] = []
   private var isOpen = true
@@ -41,33 +39,23 @@ struct UnitChannel {
 
   mutating func send(_ replies: [GuardReply]) {
     guard isOpen else { return }
-    // Conditions are repeated, so they need not pile up for a kvnode that is not reading.
-    let kept = replies.filter {
-      if case .condition = $0 { return channel != nil && backlog.isEmpty }
-      if case .renewed = $0 { return channel != nil }
-      return true
-    }
     if let channel {
-      backlog += GuardPacket.multiplexed(kept.map { .init($0, on: channel) }).encoded
-    } else {
-      backlog += kept.flatMap { GuardPacket.single($0).encoded }
+      // Conditions are repeated, so they need not pile up for a kvnode that is not reading.
+      let kept = replies.filter { if case .condition = $0 { backlog.isEmpty } else { true } }
+      backlog += GuardPacket(kept.map { .init($0, on: channel) }).encoded
     }
     while let packet = backlog.first, socket.send(packet) { backlog.removeFirst() }
     isOpen = backlog.count <= Limits.unitReplyBacklog
   }
 
   private mutating func accept(_ packet: GuardPacket<GuardRequest>) -> [GuardRequest] {
-    let messages: [(GuardRequest, UInt32?)] =
-      switch packet {
-      case .single(let request): [(request, nil)]
-      case .multiplexed(let envelopes): envelopes.map { ($0.message, $0.channel) }
-      }
-    return messages.compactMap { request, number in
-      if !hasHandshake, request.hello != nil { (hasHandshake, channel) = (true, number) }
+    packet.envelopes.compactMap { envelope in
+      let (request, number) = (envelope.message, envelope.channel)
+      if channel == nil, request.hello != nil { channel = number }
       if number == channel { return request }
-      if let number, request.hello != nil {
+      if request.hello != nil {
         let reply = GuardReply.unusable("another address manages the unit")
-        backlog += GuardPacket.multiplexed([.init(reply, on: number)]).encoded
+        backlog += GuardPacket([.init(reply, on: number)]).encoded
       }
       return nil
     }

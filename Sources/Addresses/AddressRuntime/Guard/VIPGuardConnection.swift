@@ -21,10 +21,7 @@ package final class VIPGuardConnection {
   private var retry: Scheduled<Void>?
   private var hasSent = false
   /// Whether `onPacket` has returned at least once.
-  private(set) var hasReplied = false
-  /// Whether the peer read the handshake and closed without a reply. Closing with it unread, as
-  /// systemd does while an earlier supervisor is still exiting, causes a reset instead.
-  private(set) var wasIgnored = false
+  private var hasReplied = false
   var onPacket: (GuardPacket<GuardReply>) -> Void = { _ in }
   /// Called once, with the reason for the disconnect.
   var onClose: (String) -> Void = { _ in }
@@ -122,6 +119,7 @@ package final class VIPGuardConnection {
 
   private func read(_ packet: Bytes) {
     guard !isClosed else { return }
+    if case .unusable(let reason)? = try? GuardReply(packet: packet) { return end(reason) }
     do {
       onPacket(try GuardPacket(decoding: packet))
       hasReplied = true
@@ -191,7 +189,6 @@ package final class VIPGuardConnection {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-      if !link.isClosed { link.wasIgnored = link.hasSent && !link.hasReplied }
       link.end("vipguard closed the connection")
     }
 

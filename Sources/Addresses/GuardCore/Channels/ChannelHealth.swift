@@ -27,5 +27,4 @@ struct ChannelHealth {
   var reportedStatuses: [GuardedAddressStatus]?
   var reportedBackends: [[BackendObservation]] = []
   var reportedCopyProblem: String?
-  var reportedCarrier = true
 }

@@ -66,8 +66,8 @@ struct ChannelTable {
       return "user \(user) is not allowed to use this vipguard; see its --uid option"
     }
     guard sockets.values.first?.process ?? process == process else { return Self.secondNode }
-    return sockets.count < Limits.channels
-      ? nil : "vipguard already has \(Limits.channels) connections; restart kvnode"
+    return sockets.count < Limits.sockets
+      ? nil : "vipguard already has \(Limits.sockets) connections; restart kvnode"
   }
 
   func rejection(of channel: GuardChannel) -> String? {

@@ -11,12 +11,9 @@ final class GuardChannel {
     static let detached = Endpoint(socket: -1, number: 0)
 
     let socket: GuardSocketID
-    /// Nil in protocol version 1, where the channel has the socket to itself.
-    let number: UInt32?
+    let number: UInt32
 
-    static func < (a: Self, b: Self) -> Bool {
-      (a.socket, a.number.map(Int64.init) ?? -1) < (b.socket, b.number.map(Int64.init) ?? -1)
-    }
+    static func < (a: Self, b: Self) -> Bool { (a.socket, a.number) < (b.socket, b.number) }
   }
 
   struct Claim {
@@ -65,7 +62,6 @@ final class GuardChannel {
   var claim: Claim? { if case .probing(let claim) = phase { claim } else { nil } }
   var hasEnded: Bool { if case .ended = phase { true } else { false } }
   var isPinned: Bool { lease?.isPinned == true }
-  var isMultiplexed: Bool { endpoint.number != nil }
   var isPlaced: Bool { !placements.isEmpty && health.placementProblem == nil }
   var hasCarrier: Bool { isPlaced && placements.allSatisfy(\.link.hasCarrier) }
   var logPrefix: String { isVIP ? "" : "\(addresses[0]): " }

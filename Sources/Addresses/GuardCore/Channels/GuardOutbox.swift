@@ -5,16 +5,12 @@ import GuardProtocol
 /// each socket's replies into one packet.
 struct GuardOutbox {
   var notices: [[UInt8]] = []
-  var closing: [GuardSocketID] = []
-  private var singles: [GuardOutput] = []
+  var closing: [(socket: GuardSocketID, rejection: String?)] = []
   private var batches = SortedMap<GuardSocketID, [GuardPacket<GuardReply>.Envelope]>()
 
   mutating func append(_ reply: GuardReply, to endpoint: GuardChannel.Endpoint) {
     guard endpoint != .detached else { return }
-    guard let number = endpoint.number else {
-      return singles.append(.send(.single(reply), to: endpoint.socket))
-    }
-    let envelope = GuardPacket.Envelope(reply, on: number)
+    let envelope = GuardPacket.Envelope(reply, on: endpoint.number)
     if batches.update(endpoint.socket, { $0.append(envelope) }) == nil {
       batches[endpoint.socket] = [envelope]
     }
@@ -22,9 +18,8 @@ struct GuardOutbox {
 
   mutating func flush(to output: (GuardOutput) -> Void) {
     for notice in notices { output(.sendReleaseNotice(notice)) }
-    for single in singles { output(single) }
-    for (socket, envelopes) in batches { output(.send(.multiplexed(envelopes), to: socket)) }
-    for socket in closing { output(.close(socket)) }
+    for (socket, envelopes) in batches { output(.send(GuardPacket(envelopes), to: socket)) }
+    for (socket, rejection) in closing { output(.close(socket, rejection: rejection)) }
     self = GuardOutbox()
   }
 }

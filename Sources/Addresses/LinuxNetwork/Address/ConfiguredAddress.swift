@@ -13,7 +13,7 @@ package struct ConfiguredAddress: Equatable {
   var isHost: Bool { Int(prefixLength) == address.family.byteCount * 8 }
   /// Whether the address is tagged as added by Quoin.
   package let isOurs: Bool
-  /// The guard that added the address. Earlier releases did not record it.
+  /// The guard that added the address. Nil for the address of another program.
   let owner: GuardID?
   package var isPinned: Bool { owner == .pinned }
 

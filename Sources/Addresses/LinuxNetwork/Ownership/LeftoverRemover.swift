@@ -6,11 +6,6 @@ package import NetworkTypes
 ///
 /// Pinned addresses stay. So do the tables with their load balancers, until a guard adopts them.
 package final class LeftoverRemover {
-  private enum Owner: Hashable {
-    case current(GuardID)
-    case legacy(IPAddress)
-  }
-
   private struct Resources {
     var addresses: [ConfiguredAddress] = []
     var tables: [NFTable] = []
@@ -37,9 +32,9 @@ package final class LeftoverRemover {
   {
     var tables: [NFTable] = []
     var forwarded: Set<IPAddress> = []
-    for (owner, resources) in try abandonedResources() {
+    for resources in try abandonedResources() {
       if !selection.isEmpty {
-        let served = try members(of: FenceRules.fenced, owner, resources.tables)
+        let served = try members(of: FenceRules.fenced, in: resources.tables)
         if selection.isDisjoint(with: served + resources.addresses.map(\.address)) { continue }
       }
       for entry in resources.addresses {
@@ -47,7 +42,7 @@ package final class LeftoverRemover {
         unreported.append("removed the stale address \(entry.address)")
         forwarded.insert(entry.address)
       }
-      forwarded.formUnion(try members(of: FenceRules.full, owner, resources.tables))
+      forwarded.formUnion(try members(of: FenceRules.full, in: resources.tables))
       tables += resources.tables
     }
     let present = tables.isEmpty ? [] : try addresses.all()
@@ -57,7 +52,7 @@ package final class LeftoverRemover {
       pinned.filter { !addresses.added.contains(.init($0.address, on: $0.interface)) }
         .map(\.address))
     var kept: [AbandonedTable] = []
-    for table in tables where table.family == .inet && GuardID(table: table.name) != nil {
+    for table in tables where table.family == .inet {
       let abandoned = try AbandonedTable(table, by: socket.opened())
       if !pinned.isEmpty { try abandoned.liftFences(where: Set(pinned.map(\.address)).contains) }
       let absent = abandoned.balanced.subtracting(present.map(\.address))
@@ -71,8 +66,7 @@ package final class LeftoverRemover {
       try abandoned.reduce(to: unadopted)
       tables.removeAll { $0.name == abandoned.table.name && $0.family != .arp }
     }
-    // An earlier release's fence is in the netdev family, and must outlast its load balancer.
-    for table in tables.filter({ $0.family != .netdev }) + tables.filter({ $0.family == .netdev }) {
+    for table in tables {
       var batch = NFTablesBatch(table)
       batch.deleteTable()
       try socket.opened().request(batch.messages, "delete the nftables table \(table)")
@@ -98,10 +92,9 @@ package final class LeftoverRemover {
   /// A guard that has just died still has open fences. Its load balancers would create new flows
   /// after the scan, and those would keep forwarding once the tables are gone.
   private func closeFences(in table: NFTable) throws(NetworkError) {
-    let open = IPAddress.Family.both.map { $0.set(FenceRules.open) }
-    for set in table.family == .netdev ? ["live"] : table.family == .inet ? open : [] {
+    for family in IPAddress.Family.both where table.family == .inet {
       var batch = NFTablesBatch(table)
-      batch.flush(set: set)
+      batch.flush(set: family.set(FenceRules.open))
       do {
         try socket.opened().request(batch.messages, "close the fences of \(table)")
       } catch .refused(_, ENOENT) {
@@ -111,35 +104,19 @@ package final class LeftoverRemover {
   }
 
   /// Lists resources before guards, so that a guard that starts in between loses nothing.
-  private func abandonedResources() throws(NetworkError) -> [Owner: Resources] {
-    var found: [Owner: Resources] = [:]
+  private func abandonedResources() throws(NetworkError) -> [Resources] {
+    var found: [GuardID: Resources] = [:]
     for entry in try addresses.all() where entry.isOurs && !entry.isPinned {
       if addresses.added.contains(.init(entry.address, on: entry.interface)) { continue }
-      let owner = entry.owner.map(Owner.current) ?? .legacy(entry.address)
-      found[owner, default: .init()].addresses.append(entry)
+      if let owner = entry.owner { found[owner, default: .init()].addresses.append(entry) }
     }
     for table in try allTables() {
-      let owner =
-        GuardID(table: table.name).map(Owner.current)
-        ?? LegacyGuards.address(ofTable: table.name).map(Owner.legacy)
-      if let owner { found[owner, default: .init()].tables.append(table) }
-    }
-    var (guards, legacy) = (Set<GuardID>(), Set<IPAddress>())
-    for owner in found.keys {
-      switch owner {
-      case .current(let id): if id != addresses.owner { guards.insert(id) }
-      case .legacy(let address): legacy.insert(address)
+      if let owner = GuardID(table: table.name) {
+        found[owner, default: .init()].tables.append(table)
       }
     }
-    let dead = try GuardID.dead(among: guards)
-    let abandoned = try LegacyGuards.abandoned(among: legacy)
-    return found.filter { owner, resources in
-      switch owner {
-      case .current(let id): dead.contains(id)
-      // If in doubt, wait for the address to expire.
-      case .legacy(let address): abandoned?.contains(address) ?? resources.addresses.isEmpty
-      }
-    }
+    let dead = try GuardID.dead(among: Set(found.keys.filter { $0 != addresses.owner }))
+    return found.filter { dead.contains($0.key) }.map(\.value)
   }
 
   private func allTables() throws(NetworkError) -> [NFTable] {
@@ -148,10 +125,9 @@ package final class LeftoverRemover {
     }
   }
 
-  private func members(of set: String, _ owner: Owner, _ tables: [NFTable]) throws(NetworkError)
+  private func members(of set: String, in tables: [NFTable]) throws(NetworkError)
     -> [IPAddress]
   {
-    if case .legacy(let address) = owner { return [address] }
     var members: [IPAddress] = []
     for table in tables {
       for family in IPAddress.Family.both {

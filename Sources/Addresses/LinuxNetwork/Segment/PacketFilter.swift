@@ -33,8 +33,8 @@ struct PacketFilter: Equatable {
 
   /// Accepts ARP frames whose sender or target is the address, and NDP messages that target it. The
   /// socket already filters by Ethernet type.
-  init(for address: IPAddress, captureLength: Int = Limits.frame) {
-    let accept = Instruction(code: Opcode.returnValue, value: UInt32(captureLength))
+  init(for address: IPAddress) {
+    let accept = Instruction(code: Opcode.returnValue, value: UInt32(Limits.frame))
     let words = stride(from: 0, to: address.bytes.count, by: 4).map {
       ByteOrder.network(address.bytes[...], at: $0, as: UInt32.self) ?? 0
     }

@@ -30,8 +30,7 @@ final class RulesetMonitor {
       let owner = GuardID(table: table)
       if owner == id { state = .modified }
       // Other guards renew continuously. Only a new table (type 0) matters: it may be a leftover.
-      let isOtherGuard =
-        owner != id && (owner != nil || LegacyGuards.address(ofTable: table) != nil)
+      let isOtherGuard = owner != id && owner != nil
       if !isOtherGuard || type == 0 { hasChanged = true }
     }
     guard !isComplete else { return }
