@@ -53,11 +53,8 @@ struct DefinitionPropertyTests {
     #expect(Array(try definition.canonical().json().utf8) == Self.complete)
   }
 
-  @Test("any valid subset of the fields survives, and level 4 rejects just what it cannot store")
+  @Test("any valid subset of the fields survives")
   func subsets() throws {
-    let level4 = ClusterStatus(
-      cluster: ClusterID(1, epoch: 1), term: Term(1), leader: nil, revision: Revision(1), vip: nil,
-      nodes: [], canLose: 0, level: FeatureLevel(4))
     var (random, valid) = (SeededRandom(seed: 1), 0)
     for _ in 0..<300 {
       var definition = try ServiceAddressDefinition(json: Self.complete[...])
@@ -67,9 +64,6 @@ struct DefinitionPropertyTests {
       guard let service = try? definition.stored() else { continue }
       valid += 1
       #expect(try definition.canonical() == definition)
-      #expect(
-        ((try? level4.validate(service)) == nil)
-          == (service.options.needsLevel5 || service.options.level6Field != nil))
       try checkRoundTrips(service)
     }
     #expect(valid > 150)

@@ -23,7 +23,7 @@ struct DefinitionTests {
   func startGrace(field: String, seconds: UInt64) throws {
     let service = try parse(#""unit":"db","check":"tcp://127.0.0.1:5432""# + field).stored()
     #expect(service.options.startGrace == .seconds(seconds))
-    #expect(Command(.service(.define(service))).level == .addressConditions)
+    #expect(Command(.service(.define(service))).level == FeatureLevel(5))
     #expect(try ServiceAddressDefinition(service).stored() == service)
   }
 

@@ -33,7 +33,7 @@ struct ClusterAssessmentTests {
         + found.problems.map { "\($0.code) \($0.isOutage)" }
         + status.nodes.map { "\(StopCheck(status).obstacle(toStopping: $0) == nil)" }
     }
-    for message in ["", ReleasedRemarks.diskFull, ReleasedRemarks.supersededPrefix] {
+    for message in ["", "has a full disk", StatusPhrase.superseded] {
       var status = state.status
       for index in status.nodes.indices {
         status.nodes[index].conditions = status.nodes[index].conditions.map {
@@ -59,26 +59,6 @@ struct ClusterAssessmentTests {
     status.nodes[2].standing = .learner
     status.nodes[2].details?.profile = "wan"
     #expect(!ClusterAssessment(status).problems.contains { $0.code == .settingsDiffer })
-  }
-
-  @Test(
-    "the remarks of older nodes become conditions",
-    arguments: [
-      ("has a full disk, and rejects writes while it leads", HealthCode.diskFull),
-      ("is at its memory.limit, and rejects puts while it leads", .memoryFull),
-      ("reports that a at 10.0.0.8 has no holder: x: see kvctl address ls", .addressDown),
-      (
-        "reports that a at 10.0.0.8 has no standby: is down: see kvctl address ls",
-        .addressNoFailover
-      ),
-      ("reports that a at ::8 is in an unknown state (x): see kvctl address ls", .addressUnknown),
-      ("reports 2 more problems with service addresses: see kvctl address ls", .addressNoFailover),
-      ("has something new", .other),
-    ])
-  func released(remark: String, code: HealthCode) {
-    var node = healthyCluster().nodes[0]
-    node.remarks = [remark]
-    #expect(node.conditions == [NodeCondition(code, remark)] && node.remarks == [remark])
   }
 
   @Test("a node must not stop if the quorum or an address depends on it")
@@ -132,8 +112,8 @@ struct ClusterAssessmentTests {
     #expect(NodeInfoField.forPeers.allSatisfy { $0.read(details) != $0.read(NodeProcessInfo()) })
     #expect(Mirror(reflecting: details).children.count == NodeInfoField.forPeers.count)
     var writer = ByteWriter(capacity: 0)
-    details.writeFields(to: &writer)
+    details.write(to: &writer)
     var reader = ByteReader(writer.bytes[...])
-    #expect(try NodeProcessInfo(fieldsFrom: &reader) == details)
+    #expect(try NodeProcessInfo(from: &reader) == details)
   }
 }

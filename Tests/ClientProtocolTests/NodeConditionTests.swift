@@ -20,13 +20,12 @@ struct NodeConditionTests {
         "rejects requests at its limit on watches; user acme has the most",
         "rejects requests at its limit on watches"
       ),
-      (ReleasedRemarks.diskHung, ReleasedRemarks.diskHung),
+      ("has a full disk; free some space", "has a full disk; free some space"),
     ])
   func names(sent: String, shown: String) throws {
     var writer = ByteWriter(capacity: 128)
     NodeCondition(.budgetExhausted, sent).write(to: &writer)
     var reader = ByteReader(writer.bytes[...])
     #expect(try NodeCondition(from: &reader).message == shown)
-    #expect(ReleasedRemarks.condition(for: sent).message == shown)
   }
 }

@@ -18,10 +18,4 @@ struct RestoredCopyAssessmentTests {
     #expect(copy.problems.allSatisfy { $0.code == .addressesDisabled })
     #expect(ClusterAssessment(status(disabledOn: [1, 2])).verdict == .addressDown)
   }
-
-  @Test("the condition survives the remarks that nodes send below level 6")
-  func remark() {
-    let condition = NodeCondition(.addressesDisabled, ReleasedRemarks.copyPrefix + " VIP")
-    #expect(ReleasedRemarks.remarks(for: [condition]).map(ReleasedRemarks.condition) == [condition])
-  }
 }

@@ -102,10 +102,10 @@ struct ApplyPlanTests {
     #expect(cluster.state.addresses[0].balancers[0].backends == ["10.1.0.2:80"])
   }
 
-  @Test("weight 0 is a drain below level 5, and a setting from then on", arguments: [4, 5])
-  func weightZero(level: Int) throws {
-    let cluster = try StoredCluster(site.replacing("=3", with: "=0"), level: UInt8(level))
-    #expect(try cluster.plan(site).steps.count == level - 4)
+  @Test("a configured weight of 0 is no drain")
+  func weightZero() throws {
+    let cluster = try StoredCluster(site.replacing("=3", with: "=0"))
+    #expect(try cluster.plan(site).steps.count == 1)
   }
 
   @Test("a concurrent drain is kept, and another concurrent change stops the run")
@@ -133,14 +133,10 @@ struct ApplyPlanTests {
 
   @Test("what the cluster would reject fails the plan")
   func rejections() throws {
-    let cluster = try StoredCluster(site, level: 4)
+    let cluster = try StoredCluster(site)
     #expect(cluster.errors(site.replacing("db", with: "pg")).contains("line 3: the unit"))
-    #expect(cluster.errors(site.replacing("0.3]", with: "0.4]")).contains("feature level 5"))
-    #expect(
-      cluster.errors(site.replacing("80, b", with: "80, mode: direct, b")).contains("level 5"))
     let taken = "addresses: [{address: 10.0.0.3, unit: db}]"
     #expect(cluster.errors(taken).contains("belongs to the address 10.0.0.2"))
     #expect(try cluster.plan(taken, prunes: true).awaitsRemovals)
-    #expect(try StoredCluster(level: 2).errors("roles: [{name: a}]").contains("level 3"))
   }
 }

@@ -10,12 +10,11 @@ import RaftTypes
 struct StoredCluster {
   var state: ClusterState
 
-  init(_ file: String = "addresses: []", level: UInt8 = FeatureLevel.newest.number) throws {
+  init(_ file: String = "addresses: []") throws {
     state = ClusterState(
       status: ClusterStatus(
         cluster: ClusterID(1, epoch: 0), term: Term(1), leader: nil, revision: Revision(1),
-        vip: VirtualAddressStatus(address: "10.9.9.9:7379", holder: nil), nodes: [], canLose: 0,
-        level: FeatureLevel(level)))
+        vip: VirtualAddressStatus(address: "10.9.9.9:7379", holder: nil), nodes: [], canLose: 0))
     try apply(file)
   }
 

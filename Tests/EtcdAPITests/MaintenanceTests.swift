@@ -40,7 +40,7 @@ struct MaintenanceTests {
   @Test("NOSPACE is listed while the leader rejects writes")
   func alarm() {
     #expect(!client.post("/maintenance/alarm", "{}").contains("alarms"))
-    client.port.warnings = [ReleasedRemarks.memoryFull]
+    client.port.conditions = [NodeCondition(.memoryFull, "is at its memory.limit")]
     #expect(
       client.post("/maintenance/alarm", "{}").contains(#"[{"memberID":"1","alarm":"NOSPACE"}]"#))
     #expect(client.post("/maintenance/status", "{}").contains("alarm:NOSPACE"))
@@ -52,7 +52,7 @@ struct MaintenanceTests {
     let status = client.post("/maintenance/status", "{}")
     #expect(status.contains(#""dbSize":"300""#) && status.contains(#""dbSizeQuota":"4000""#))
     #expect(!status.contains("errors"))
-    client.port.warnings = [ReleasedRemarks.diskFull]
+    client.port.conditions = [NodeCondition(.diskFull, "has a full disk")]
     #expect(client.post("/maintenance/status", "{}").contains("has a full disk"))
   }
 

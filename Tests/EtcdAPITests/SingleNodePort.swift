@@ -32,7 +32,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
   var beforeView: () -> Void = {}
   /// If non-nil, offloaded work is queued here instead of running inline.
   var offloaded: [() -> Void]?
-  var warnings: [String] = []
+  var conditions: [NodeCondition] = []
   var snapshotChunks: [[UInt8]] = []
   private(set) var snapshotsSent = 0
 
@@ -86,7 +86,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
       role: .leader, term: Term(2), lastIndex: store.appliedIndex, commitIndex: store.appliedIndex,
       appliedIndex: store.appliedIndex, snapshotIndex: .zero, stateHash: store.stateHash,
       revision: store.revision, keys: 0, diskBytes: 0, reachable: true)
-    status.remarks = warnings
+    status.conditions = conditions
     return status
   }
 

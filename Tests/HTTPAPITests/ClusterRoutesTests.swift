@@ -24,7 +24,7 @@ struct ClusterRoutesTests {
     let response = try get("/v1/cluster")
     let expected = #"""
       {"cluster":"beef.1","term":7,"leader":1,"revision":40,\#
-      "vip":{"address":"127.0.0.100:7379","holder":1},"can_lose":1,"level":1,\#
+      "vip":{"address":"127.0.0.100:7379","holder":1},"can_lose":1,"level":7,\#
       "newest_level":7,"behind_newest_level":[],"nodes":[\#
       {"id":1,"pid":1001,"client":"127.0.0.1:7381","peer":"127.0.0.1:7391","role":"leader",\#
       "standing":"voter","term":7,"last_index":45,"commit_index":44,"applied_index":41,\#

@@ -11,7 +11,7 @@ import Testing
 @Suite("/v1/addresses")
 struct ServiceAddressRoutesTests {
   /// Node 1 is on the backend's host.
-  private func post(_ fields: String = "", query: String = "", level: UInt8) throws
+  private func post(_ fields: String = "", query: String = "") throws
     -> EmbeddedHTTPConnection
   {
     let http = try EmbeddedHTTPConnection()
@@ -23,7 +23,7 @@ struct ServiceAddressRoutesTests {
       .status(
         ClusterStatus(
           cluster: ClusterID(1, epoch: 1), term: Term(1), leader: nil, revision: Revision(1),
-          vip: nil, nodes: [node], canLose: 0, level: FeatureLevel(.init(level)))))
+          vip: nil, nodes: [node], canLose: 0)))
     return http
   }
 
@@ -59,25 +59,21 @@ struct ServiceAddressRoutesTests {
     }
   }
 
-  @Test("the level selects the operation")
+  @Test("a definition may name the version that it replaces")
   func operation() throws {
     var definition = ServiceAddressDefinition("10.0.0.1")
     definition.balancers = [.init(port: 80, backends: ["10.0.1.1:80"])]
     let service = try definition.stored()
-    #expect(try post(level: 4).node.command?.operation == .service(.define(service)))
+    #expect(try post().node.command?.operation == .service(.redefine(service, ifVersion: nil)))
     #expect(
-      try post(query: "?if_version=7", level: 5).node.command?.operation
+      try post(query: "?if_version=7").node.command?.operation
         == .service(.redefine(service, ifVersion: 7)))
-    let conditional = try post(query: "?if_version=7", level: 4).response()
-    #expect(conditional.status == 400 && conditional.text.contains("parameter 'if_version'"))
-    let affinity = try post(#","affinity":"client""#, level: 4).response()
-    #expect(affinity.text.contains("affinity needs feature level 5"))
   }
 
   @Test("direct mode rejects a backend on an eligible member")
   func direct() throws {
-    #expect(try post(#","mode":"direct""#, level: 5).response().text.contains("is on node 1"))
-    #expect(try post(#","mode":"direct","nodes":[2]"#, level: 5).node.command != nil)
+    #expect(try post(#","mode":"direct""#).response().text.contains("is on node 1"))
+    #expect(try post(#","mode":"direct","nodes":[2]"#).node.command != nil)
   }
 
   @Test(

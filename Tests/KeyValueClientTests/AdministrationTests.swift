@@ -69,23 +69,19 @@ struct AdministrationTests {
     #expect(node.health.map(\.state) == [.failing])
   }
 
-  @Test("a lease's TTL is read without keys, from older servers too", arguments: [false, true])
-  func timeToLive(isOlder: Bool) async throws {
+  @Test("a lease's TTL is read without keys")
+  func timeToLive() async throws {
     let server = try await ScriptedServer.start { _, request in
-      if isOlder, request.line.contains("ttl_only") {
-        return .error(400, "bad_request", outcome: "not_applied", retryable: false)
-      }
       guard request.line.hasPrefix("GET /v1/leases/7?") else {
         return .error(404, "lease_not_found", outcome: "not_applied", retryable: false)
       }
-      let keys = isOlder ? #","keys":[{"key":"k"}],"more":true"# : ""
-      return .ok(#"{"lease":7,"ttl_ms":5000,"left_ms":1200\#(keys)}"#)
+      return .ok(#"{"lease":7,"ttl_ms":5000,"left_ms":1200}"#)
     }
     let client = KeyValueClient.of([server])
     let lease = try await client.leaseTimeToLive(LeaseID(7))
     #expect(lease == LeaseView(id: LeaseID(7), timeToLive: 5000, left: 1200, keys: []))
     #expect(
-      server.requestLines.map { $0.contains("?ttl_only&") } == (isOlder ? [true, false] : [true]))
+      server.requestLines.map { $0.contains("?ttl_only&") } == [true])
     #expect(try await client.leaseTimeToLive(LeaseID(8)) == nil)
   }
 }

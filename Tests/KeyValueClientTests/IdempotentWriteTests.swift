@@ -4,15 +4,8 @@ import Testing
 
 @testable import KeyValueClient
 
-/// The status response of a cluster at this feature level.
-private func status(level: Int) -> ScriptedServer.Action { .ok(#"{"level":\#(level),"nodes":[]}"#) }
-
-/// The responses of release 67a7e5d, of a cluster at level 1, and of one whose key table is full.
-private let keyRejections = [
-  (500, "internal_error", "a node of another version refused the command"),
-  (400, "bad_request", "its Idempotency-Key needs a higher cluster feature level"),
-  (429, "overloaded", "no room for another Idempotency-Key"),
-]
+/// The response of a cluster whose key table is full.
+private let keyRejections = [(429, "overloaded", "no room for another Idempotency-Key")]
 
 /// Starts a server that accepts only writes without an idempotency key.
 private func serverRejectingKeys(_ status: Int, _ code: String, _ message: String) async throws
@@ -46,10 +39,7 @@ extension ScriptedServer.ReceivedRequest {
 struct IdempotentWriteTests {
   @Test("a write whose reply was lost is retried with the same key")
   func retriesWithSameKey() async throws {
-    let server = try await ScriptedServer.start { _, request in
-      if request.line.hasPrefix("GET") { return status(level: 2) }
-      return .rawThenReset("")
-    }
+    let server = try await ScriptedServer.start { _, _ in .rawThenReset("") }
     let other = try await ScriptedServer.start { _, _ in .ok(#"{"revision":7}"#) }
     let response = try await KeyValueClient.of([server, other]).put(
       ClientFixtures.key, ClientFixtures.value)
@@ -59,18 +49,6 @@ struct IdempotentWriteTests {
     #expect(keys.count == 2)
     #expect(keys[0] != nil)
     #expect(keys[0] == keys[1])
-  }
-
-  @Test("a write is not retried if the cluster does not support idempotency keys")
-  func olderCluster() async throws {
-    let server = try await ScriptedServer.start { _, request in
-      request.line.hasPrefix("GET") ? status(level: 1) : .rawThenReset("")
-    }
-    let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value)
-    }
-    #expect(error?.outcome == .unknown)
-    #expect(server.writeCount == 1)
   }
 
   @Test(
@@ -101,9 +79,7 @@ struct IdempotentWriteTests {
     "after a lost response, any other write is never sent without its key",
     arguments: keyRejections)
   func keepsKey(httpStatus: Int, code: String, message: String) async throws {
-    let crashing = try await ScriptedServer.start { _, request in
-      request.line.hasPrefix("GET") ? status(level: 2) : .rawThenReset("")
-    }
+    let crashing = try await ScriptedServer.start { _, _ in .rawThenReset("") }
     let other = try await serverRejectingKeys(httpStatus, code, message)
     let error = await failure { () throws(ClientError) in
       try await KeyValueClient.of([crashing, other]).put(ClientFixtures.key, ClientFixtures.value)
@@ -116,9 +92,8 @@ struct IdempotentWriteTests {
     "a write is not resent once the cluster may have forgotten its key, unless that is allowed",
     arguments: [UnknownOutcomePolicy.fail, .sendAgain])
   func forgottenKey(ifUnknown: UnknownOutcomePolicy) async throws {
-    let server = try await ScriptedServer.start { number, request in
-      if request.line.hasPrefix("GET") { return status(level: 2) }
-      return number == 0 ? .rawThenReset("") : .ok(#"{"revision":7}"#)
+    let server = try await ScriptedServer.start { number, _ in
+      number == 0 ? .rawThenReset("") : .ok(#"{"revision":7}"#)
     }
     var configuration = KeyValueClient.of([server]).configuration
     configuration.idempotencyKeyLifetime = .zero
@@ -130,7 +105,7 @@ struct IdempotentWriteTests {
     #expect(server.writeCount == (ifUnknown == .fail ? 1 : 2))
   }
 
-  @Test("deleting every key is one request that all releases accept", arguments: [false, true])
+  @Test("deleting every key is one request", arguments: [false, true])
   func deletesAllOnce(all: Bool) async throws {
     let server = try await ScriptedServer.start { _, _ in
       .error(400, "bad_request", outcome: "not_applied", retryable: false)

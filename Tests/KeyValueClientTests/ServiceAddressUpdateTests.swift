@@ -41,18 +41,6 @@ struct ServiceAddressUpdateTests {
     #expect(server.writeCount == 1)
   }
 
-  @Test("below level 5, a drain is sent without a version or a kept weight")
-  func olderLevel() async throws {
-    let rejection = """
-      {"error":{"code":"bad_request","message":"this route has no parameter 'if_version'",\
-      "outcome":"not_applied","retryable":false}}
-      """
-    let server = try await serve(Self.list(#""version":"7""#), .reply(400, rejection, headers: []))
-    try await KeyValueClient.of([server]).updateServiceAddress("web") { $0.drain("10.0.1.1:80") }
-    let text = try #require(server.requests.last?.text)
-    #expect(text.contains("80=0") && !text.contains("drained") && !text.contains("if_version"))
-  }
-
   @Test("an address that is being removed counts as absent")
   func removed() async throws {
     let list = Self.list(#""version":"0","removing":true"#)

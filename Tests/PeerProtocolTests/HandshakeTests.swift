@@ -25,7 +25,7 @@ struct HandshakeTests {
   }
 
   static func hello(
-    _ identity: Handshake.Identity = identity(1), levels: ClosedRange<UInt8> = 1...1,
+    _ identity: Handshake.Identity = identity(1), levels: ClosedRange<UInt8> = 6...6,
     expects: UInt64 = 2, configuration: UInt64 = 5
   ) -> Handshake.Hello {
     .init(
@@ -101,13 +101,16 @@ struct HandshakeTests {
       rejection: .duplicateNode(NodeID(2))),
     TestCase(
       testDescription: "a level that is still to come", hello: hello(levels: 9...9),
-      rejection: .unknownLevel(.first ... .newest)),
+      rejection: .unknownLevel(.oldestLive ... .newest)),
     TestCase(
-      testDescription: "the first release, in a cluster that has left its level",
-      hello: hello(levels: 1...1), view: view(level: .newest),
-      rejection: .unknownLevel(.newest ... .newest)),
+      testDescription: "0.4.0, in a cluster that has left its level",
+      hello: hello(), view: view(level: .newest), rejection: .unknownLevel(.newest ... .newest)),
     TestCase(
-      testDescription: "the first release, in a cluster on its level", hello: hello(),
+      testDescription: "0.3.0, although the stored data has its level",
+      hello: hello(levels: 5...5), view: view(level: FeatureLevel(5)),
+      rejection: .unknownLevel(.oldestLive ... .newest)),
+    TestCase(
+      testDescription: "0.4.0, while it replays its log", hello: hello(levels: 1...6),
       rejection: nil),
     TestCase(
       testDescription: "no member of our membership", hello: hello(identity(4)),
@@ -146,7 +149,7 @@ struct HandshakeTests {
   @Test("pitfall 3: the dialer accepts only the expected node and disk incarnation")
   func dialer() {
     let view = Self.view(1)
-    func validate(_ acceptor: Handshake.Identity, _ level: FeatureLevel = .first) -> Handshake
+    func validate(_ acceptor: Handshake.Identity, _ level: FeatureLevel = .oldestLive) -> Handshake
       .Rejection?
     {
       Handshake.validate(
@@ -161,7 +164,7 @@ struct HandshakeTests {
       validate(Self.identity(2, cluster: ClusterID(1, epoch: 2))) == .otherCluster(Self.cluster))
     #expect(
       validate(Self.identity(2, cluster: ClusterID(9, epoch: 9))) == .otherEpoch(Self.cluster))
-    #expect(validate(Self.identity(2), FeatureLevel(9)) == .unknownLevel(.first ... .newest))
+    #expect(validate(Self.identity(2), FeatureLevel(9)) == .unknownLevel(.oldestLive ... .newest))
   }
 
   static let responses: [Handshake.Response] =

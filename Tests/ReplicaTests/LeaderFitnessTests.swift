@@ -81,11 +81,10 @@ struct LeaderFitnessTests {
   }
 
   @Test(
-    "if all certificates are invalid, a full leader gives way from level 6, and not to a witness",
-    arguments: [FeatureLevel(5), .fallbackLeaders], [0, 1])
-  func allCertificatesInvalid(level: FeatureLevel, witness: Int) {
+    "if all certificates are invalid, a full leader gives way, and not to a witness",
+    arguments: [0, 1])
+  func allCertificatesInvalid(witness: Int) {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: level)
     replicas.kill(followers[witness])
     replicas.start(followers[witness]) { $0.isWitness = true }
     replicas.step(followers[1 - witness], .certificateInvalid(true))
@@ -96,15 +95,13 @@ struct LeaderFitnessTests {
     #expect(replicas[leader].replica.core.term == term)
     replicas.step(leader, .diskFull(true))
     replicas.advance(.seconds(20))
-    let moves = level >= .fallbackLeaders
-    #expect(replicas.leader == (moves ? followers[1 - witness] : leader))
-    #expect(replicas[leader].replica.core.term == (moves ? term.next : term))
+    #expect(replicas.leader == followers[1 - witness])
+    #expect(replicas[leader].replica.core.term == term.next)
   }
 
   @Test("the only node with a valid certificate keeps leading with a full disk")
   func onlyValidCertificate() {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: .newest)
     for node in followers { replicas.step(node, .certificateInvalid(true)) }
     replicas.advance(.seconds(1))
     replicas.step(leader, .diskFull(true))
@@ -141,7 +138,7 @@ struct LeaderFitnessTests {
     #expect(replicas[followers[0]].replica.watchCount == 1)
     replicas.advance(.seconds(2))
     #expect(replicas[followers[0]].replica.watchCount == 0)
-    #expect(replicas[followers[0]].replica.ownStatus.remarks == [ReleasedRemarks.diskHung])
+    #expect(replicas[followers[0]].replica.ownStatus.conditions.map(\.code) == [.diskHung])
   }
 
   @Test("a link that is down moves the leadership; it comes back only to a link that is up")

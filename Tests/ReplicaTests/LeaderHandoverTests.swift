@@ -132,7 +132,6 @@ struct LeaderHandoverTests {
 
   @Test("a stopping node forwards requests until its own clients have drained")
   mutating func stopOrder() {
-    replicas.raiseLevel(to: .newest)
     begin(.stop)
     #expect(!replicas[leader].drainsClients)
     replicas.step(leader, .addressDrained)
@@ -144,20 +143,17 @@ struct LeaderHandoverTests {
   }
 
   @Test(
-    "a write that is delayed on its way to a stopping leader succeeds at every level",
-    arguments: [FeatureLevel.first, FeatureLevel(4), .newest], [Cause.stop, .move])
-  mutating func delayedForward(level: FeatureLevel, cause: Cause) throws {
-    if level > .first { replicas.raiseLevel(to: level) }
+    "a write that is delayed on its way to a stopping leader succeeds",
+    arguments: [Cause.stop, .move])
+  mutating func delayedForward(cause: Cause) throws {
     replicas.completesDrains = true
     let tag = replicas.send(follower, .put("key", "value"))
-    let delayed = try #require(replicas.takeInFlight().last).1.frame
+    try #require(!replicas.takeInFlight().isEmpty)
     begin(cause)
     if cause == .move { replicas.step(leader, .stop) }
-    // From level 5, the follower needs no response, so the former leader does not wait.
-    #expect(replicas[leader].hasStopped == (level == .newest))
-    if !replicas[leader].hasStopped { replicas.step(leader, .frame(delayed, from: id(follower))) }
-    replicas.advance(Settings.lan.electionMost)
+    // The follower learns the outcome from the log, so the former leader does not wait.
     #expect(replicas[leader].hasStopped)
+    replicas.advance(Settings.lan.electionMost)
     #expect(replicas.isWritten(follower, tag))
   }
 
@@ -167,12 +163,6 @@ struct LeaderHandoverTests {
       ($0.virtualAddress, $0.servesAddresses) = (nil, true)
     }
     let first = replicas.elect()
-    for number in 1...3 {
-      for peer in 1...3 where peer != number {
-        replicas.step(number, .peerLevel(id(peer), .newest))
-      }
-    }
-    _ = replicas.call(first, .raiseLevel(to: nil))
     func send(_ request: ClientRequest) {
       _ = replicas.call(first, request)
       replicas.advance(.milliseconds(300))

@@ -11,18 +11,6 @@ import Testing
 
 @Suite("Leases in a cluster")
 struct LeaseTests {
-  private func upgradedCluster() -> (ReplicaTestCluster, leader: Int, followers: [Int]) {
-    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    for number in 1...3 {
-      for peer in 1...3 where peer != number {
-        replicas.step(number, .peerLevel(NodeID(UInt64(peer)), .newest))
-      }
-    }
-    _ = replicas.call(leader, .raiseLevel(to: nil))
-    replicas.advance(.milliseconds(50))
-    return (replicas, leader, followers)
-  }
-
   private func command(_ operation: Command.Operation) -> ClientRequest {
     .write(Command(operation).encoded()[...])
   }
@@ -56,7 +44,7 @@ struct LeaseTests {
 
   @Test("a lease that nobody renews ends after its time, and a second later at most")
   func expires() throws {
-    var (replicas, leader, _) = upgradedCluster()
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     _ = try grant(&replicas, leader, 2000)
     let lifetime = lifetime(&replicas) { leader }
     #expect(lifetime >= .milliseconds(2000) && lifetime <= .milliseconds(3000), "\(lifetime)")
@@ -67,7 +55,7 @@ struct LeaseTests {
   @Test(
     "a lease expires at most 700 ms late, wherever it falls between clock ticks", .optimized)
   func punctual() throws {
-    var (replicas, leader, _) = upgradedCluster()
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     for extra in 0..<20 as Range<UInt64> {
       let time = 1000 + extra * 37
       let lease = try grant(&replicas, leader, time)
@@ -82,7 +70,7 @@ struct LeaseTests {
 
   @Test("thousands of leases that expire together are revoked within a second", .optimized)
   func many() throws {
-    var (replicas, leader, _) = upgradedCluster()
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     for _ in 0..<5000 {
       _ = replicas.call(leader, command(.lease(.grant(id: nil, timeToLive: 2000))))
     }
@@ -95,7 +83,7 @@ struct LeaseTests {
 
   @Test("a renewal restores the full TTL")
   func renewed() throws {
-    var (replicas, leader, followers) = upgradedCluster()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let lease = try grant(&replicas, leader, 2000)
     for _ in 0..<5 {
       replicas.advance(.milliseconds(1500))
@@ -108,7 +96,7 @@ struct LeaseTests {
 
   @Test("a change of leaders ends no lease early, and does not begin it anew")
   func leaderChange() throws {
-    var (replicas, leader, _) = upgradedCluster()
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     _ = try grant(&replicas, leader, 4000)
     replicas.advance(.milliseconds(2000))
     replicas.kill(leader)
@@ -121,7 +109,7 @@ struct LeaseTests {
 
   @Test("a resumed leader processes renewals before it expires leases")
   func frozen() throws {
-    var (replicas, leader, _) = upgradedCluster()
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     let lease = try grant(&replicas, leader, 2000)
     replicas.advance(.milliseconds(1000))
     // All nodes pause, so none takes over, and the renewal waits in a socket buffer.
@@ -134,7 +122,7 @@ struct LeaseTests {
 
   @Test("the lease clock pauses while full disks block renewals", arguments: [true, false])
   func fullDisks(isLeaderFull: Bool) throws {
-    var (replicas, leader, followers) = upgradedCluster()
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     _ = try grant(&replicas, leader, 2000)
     let full = isLeaderFull ? [1, 2, 3] : followers
     for isFull in [true, false] {
@@ -150,7 +138,7 @@ struct LeaseTests {
 
   @Test("a wall clock jump expires no lease")
   func wallClockJump() throws {
-    var (replicas, leader, _) = upgradedCluster()
+    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
     _ = try grant(&replicas, leader, 3000)
     replicas.advance(.milliseconds(500))
     replicas.step(leader, .timePassed)

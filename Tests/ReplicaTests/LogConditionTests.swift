@@ -41,7 +41,6 @@ struct LogConditionTests {
     for node in [leader, corrupt] { replicas.kill(node) }
     replicas[corrupt].storage.corrupt = replicas[corrupt].storage.last
     for node in followers { replicas.start(node) }
-    replicas.step(behind, .peerLevel(NodeID(UInt64(corrupt)), .newest))
     for node in followers {
       let problem = ClusterAssessment(try #require(status(&replicas, from: node))).problems.first
       #expect(problem?.code == .logCorrupt && problem?.node == NodeID(UInt64(corrupt)))
@@ -49,7 +48,7 @@ struct LogConditionTests {
     }
   }
 
-  @Test("a full disk's shortage is named, except in the sentences that 0.3.0 compares")
+  @Test("a full disk's shortage is named")
   func shortage() throws {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     for number in followers { replicas.step(number, .diskFull(true)) }
@@ -61,6 +60,5 @@ struct LogConditionTests {
     }
     let conditions = replicas[leader].replica.ownStatus.conditions
     #expect(conditions.contains { $0.code == .diskFull && $0.message.contains("df -i") })
-    #expect(ReleasedRemarks.remarks(for: conditions).contains(ReleasedRemarks.diskFull))
   }
 }

@@ -15,13 +15,6 @@ struct PermissionsTests {
   /// Three nodes with authentication enabled. User `ann` may read and write the prefix `a`.
   private func clusterWithAuth() -> (ReplicaTestCluster, leader: Int, followers: [Int]) {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    for number in 1...3 {
-      for peer in 1...3 where peer != number {
-        replicas.step(number, .peerLevel(NodeID(UInt64(peer)), .newest))
-      }
-    }
-    _ = replicas.call(leader, .raiseLevel(to: nil))
-    replicas.advance(.milliseconds(50))
     let record = PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: [1])
     let own = Permission(.readAndWrite, on: .prefix(Bytes("a".utf8)))
     let changes: [AuthChange] = [

@@ -100,6 +100,6 @@ struct RecoveryEpochMonitorTests {
     }
     #expect(alerts == 8 && monitor.epochs.count == 8 && monitor.conditions.count == 3)
     observe(Self.later, at: 2)
-    #expect(monitor.conditions[0].message.hasPrefix(ReleasedRemarks.supersededPrefix))
+    #expect(monitor.conditions[0].message.hasPrefix(StatusPhrase.superseded))
   }
 }

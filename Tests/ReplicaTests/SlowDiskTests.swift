@@ -19,7 +19,6 @@ struct SlowDiskTests {
     (replicas, leader, followers) = ReplicaTestCluster.withLeader {
       $0.consensus = Settings.lan.with(limits)
     }
-    replicas.raiseLevel(to: .newest)
     replicas.advance(.seconds(1))
   }
 

@@ -19,10 +19,9 @@ struct SlownessTests {
   init() { (replicas, leader, followers) = Self.cluster() }
 
   private static func cluster(
-    level: FeatureLevel = .newest, _ change: (inout ReplicaSettings) -> Void = { _ in }
+    _ change: (inout ReplicaSettings) -> Void = { _ in }
   ) -> (ReplicaTestCluster, Int, [Int]) {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader(change)
-    replicas.raiseLevel(to: level)
     for node in 1...3 { replicas.step(node, .details(NodeProcessInfo(), conditions: [])) }
     replicas.advance(.seconds(10))
     return (replicas, leader, followers)
@@ -79,12 +78,6 @@ struct SlownessTests {
     replicas.advance(.seconds(40))
     #expect(replicas.leader == leader && !replicas[leader].replica.isAvoided)
     #expect(try problems(at: leader).first == "disk_slow \(leader)")
-  }
-
-  @Test("below level 6, no probe is sent")
-  mutating func level5() {
-    (replicas, leader, followers) = Self.cluster(level: FeatureLevel(5))
-    #expect(!replicas.sent.contains { if case .probe = $0.1.frame { true } else { false } })
   }
 
   @Test("equally slow disks are nobody's fault, and an idle log does not grow")

@@ -118,27 +118,20 @@ struct StatusTests {
     #expect(replicas[followers[0]].replica.lag == 7)
   }
 
-  @Test("status reports are compatible with earlier releases")
-  func released() throws {
-    var (replicas, leader, _) = ReplicaTestCluster.withLeader()
-    replicas.advance(.milliseconds(100))
-    let report = replicas[leader].replica.ownReport
-    let short = report.encoded(for: [])
-    let long = report.encoded(for: NodeStatusReport.query)
-    let newest = report.encoded(for: NodeStatusReport.queryWithBackups)
-    var released = report.status
-    released.makesBackups = nil
-    #expect(long.starts(with: short) && newest.dropLast() == long)
-    #expect(try NodeStatusReport(decoding: newest).status == report.status)
-    let coded = report.encoded(for: NodeStatusReport.queryWithConditions)
-    #expect(try NodeStatusReport(decoding: coded) == report)
-    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: coded.dropLast()) }
-    #expect(NodeStatusReport.query(at: FeatureLevel(5)) == NodeStatusReport.queryWithBackups)
-    #expect(try NodeStatusReport(decoding: long).upToDateVoters == report.upToDateVoters)
-    #expect(try NodeStatusReport(decoding: short).upToDateVoters == nil)
-    for bytes in [short, long] { #expect(try NodeStatusReport(decoding: bytes).status == released) }
-    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: newest + [0]) }
-    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: long.dropLast()) }
+  @Test(
+    "every request gets the whole report, also the short one of a stopping 0.4.0",
+    arguments: [[1], [3]] as [Bytes])
+  func report(query: Bytes) throws {
+    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
+    let request = PeerFrame.statusRequest(PeerRPCMessage(id: 9, bytes: query))
+    replicas.step(leader, .frame(request, from: NodeID(UInt64(followers[0]))))
+    let replies = replicas.sent.compactMap {
+      if case .statusReply(let reply) = $0.1.frame { reply.bytes } else { nil }
+    }
+    let bytes = try #require(replies.last)
+    #expect(try NodeStatusReport(decoding: bytes) == replicas[leader].replica.ownReport)
+    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: bytes + [0]) }
+    #expect(throws: BinaryDecodingError.self) { try NodeStatusReport(decoding: bytes.dropLast()) }
   }
 
   @Test("a node warns that it cannot hold the VIP")
@@ -147,10 +140,7 @@ struct StatusTests {
     replicas.step(followers[0], .addressProblem("no guard"))
     let report = replicas[followers[0]].replica.ownReport
     #expect(report.status.remarks == ["cannot hold the VIP: no guard"])
-    #expect(
-      try NodeStatusReport(decoding: report.encoded(for: NodeStatusReport.queryWithBackups))
-        .status == report.status)
-    #expect(try NodeStatusReport(decoding: report.encoded(for: [])).status.remarks.isEmpty)
+    #expect(try NodeStatusReport(decoding: report.encoded()).status == report.status)
   }
 
   @Test("a second process on a copy of a member's disk is named while it runs")

@@ -271,7 +271,6 @@ struct WatchTests {
   @Test("a wait from a revision that a restore lost gets the restored state, and a watch an error")
   func lostRevision() throws {
     var (replicas, leader, _) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: .newest)
     var tag: UInt64 = 0
     func update(_ request: ClientRequest) -> WatchUpdate? {
       tag += 1

@@ -54,10 +54,6 @@ struct Workload {
     for phase in phases where phase.load.isPlain {
       try workload.send(phase, cluster, counted: true)
     }
-    try cluster.announceLevels()
-    let level = #"{"level":6}"#
-    let head = "HTTP/1.1\r\nHost: 127.0.0.1:7101\r\nContent-Length: \(level.utf8.count)\r\n\r\n"
-    try cluster.send([ByteBuffer(string: "POST /v1/cluster/upgrade \(head)\(level)")])
     for request in quotaRequests() { try cluster.send([request]) }
     for phase in phases where phase.load.hasQuotas {
       try workload.send(phase, cluster, counted: true)

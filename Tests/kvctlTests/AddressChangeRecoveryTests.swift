@@ -27,7 +27,7 @@ struct AddressChangeRecoveryTests {
       .pin(address, .pin),
     ]
     try cluster.append(
-      [.level(.addressConditions)]
+      [.level(.oldestLive)]
         + operations.map { .command(Command(.service($0)).encoded()[...]) }, to: 2)
     func relocate(_ members: String) throws {
       _ = try OfflineNodeOperations.relocate([cluster.directory(2)], to: MemberList(members)) {

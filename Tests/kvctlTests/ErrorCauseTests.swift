@@ -36,7 +36,7 @@ struct ErrorCauseTests {
 
   @Test("The cause affects neither equality nor the peer format, and survives forwarding")
   func forwarding() throws {
-    let error = ClientError.superseded(NodeID(1), warning: ReleasedRemarks.supersededPrefix)
+    let error = ClientError.superseded(NodeID(1), warning: StatusPhrase.superseded)
     let plain = ClientError(error.code, error.message, outcome: .notApplied, retryable: true)
     #expect(error.isSuperseded && !plain.isSuperseded)
     #expect(Set([error, plain]).count == 1)

@@ -82,7 +82,7 @@ struct ManualTests {
     return [
       "`\(field.key)`", field.maxItems.map { "list of up to \($0)" } ?? value,
       field.isRequired ? "required" : field.defaultText.map { "`\($0)`" } ?? "",
-      field.help + (field.level.map { " Needs feature level \($0)." } ?? ""),
+      field.help,
     ]
   }
 }

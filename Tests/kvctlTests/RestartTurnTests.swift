@@ -21,7 +21,9 @@ struct RestartTurnTests {
       vip: nil, nodes: nodes, canLose: Int(voters - 1) / 2 - dead)
   }
 
-  private func verdict(_ status: ClusterStatus, _ list: ServiceAddressList? = nil) -> String {
+  private func verdict(
+    _ status: ClusterStatus, _ list: ServiceAddressList = .init(addresses: [], nodes: [])
+  ) -> String {
     let found = RestartVerdict(for: status.nodes[0], StopCheck(status), list, commit: LogIndex(9))
     return found.obstacle != nil ? "wait" : found.warnings.isEmpty ? "go" : "warn"
   }

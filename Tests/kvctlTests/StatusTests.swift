@@ -54,7 +54,7 @@ struct StatusTests {
     #expect(StatusScreen(status: status).lines[0].contains("has no holder"))
     status.vip?.holder = NodeID(1)
     #expect(StatusScreen(status: status).lines[0].hasPrefix("can lose"))
-    status.nodes[0].remarks = [ReleasedRemarks.vipBlockedPrefix + ": no subnet"]
+    status.nodes[0].conditions = [NodeCondition(.vipBlocked, "is blocked: no subnet")]
     #expect(StatusScreen(status: status).lines[0].contains("no subnet"))
   }
 
@@ -168,7 +168,7 @@ struct StatusTests {
   @Test("only a cluster with a leader is said to be upgrading", arguments: [1, nil] as [UInt64?])
   func upgrade(leader: UInt64?) {
     var status = response(7381, term: 3, leader: leader, [node(1)]).status
-    status.level = FeatureLevel(5)
+    status.level = .oldestLive
     let isShown = StatusScreen(status: status).lines.contains { $0.hasPrefix("upgrade") }
     #expect(isShown == (leader != nil))
   }

@@ -12,12 +12,12 @@ package enum SimulatorExemption: String, Exemption {
   case containersFencedWithoutGuard, standbyGuardRanBriefly, backendChecksAfterOverlap
   case onlyWitnessSurvives, assignmentsExpireBesideWitness, witnessLeadsBesideDegradedNodes
   case firstTakeoverAwaitsDeadNode, pinnedHostDeclaredOff, forcedPinSuperseded, noStandbyNamed
-  case rejectedPinBlocksHolder, loneSurvivorIsCorrupt, standbyBackoffAwaited
+  case loneSurvivorIsCorrupt, standbyBackoffAwaited
 
   // Quorums that cannot work.
   case quorumCannotElect, quorumLostToReconfiguration, quorumLostToPromotion, quorumLostMembership
   case electionBlockedByDiskFaults, leaderLostWithoutElections, healthyNodesLostMajority
-  case healthyNodeIsCorrupt, slowDiskBelowLevel6, foundersLostMajority
+  case healthyNodeIsCorrupt, foundersLostMajority
 
   // Extended deadlines.
   case degradedSyncAwaited, repairAwaited
@@ -87,7 +87,6 @@ package enum SimulatorExemption: String, Exemption {
     case .firstTakeoverAwaitsDeadNode: (210, 660, 420)
     case .pinnedHostDeclaredOff: (16, 320, 35)
     case .forcedPinSuperseded: (8, 80, 16)
-    case .rejectedPinBlocksHolder: (2, 8, 2)
     case .loneSurvivorIsCorrupt: (2, 8, 2)
     case .standbyBackoffAwaited: (2, 8, 2)
     case .noStandbyNamed: (16, 80, 110)
@@ -103,7 +102,6 @@ package enum SimulatorExemption: String, Exemption {
     case .leaderLostWithoutElections: (8, 80, 16)
     case .healthyNodesLostMajority: (8, 80, 16)
     case .healthyNodeIsCorrupt: (16, 80, 35)
-    case .slowDiskBelowLevel6: (8, 80, 16)
     case .writeServedByAnotherNode: (16, 0, 35)
     case .diskSpaceReturnedBeforeFailures: (16, 0, 35)
     case .foundersLostMajority: (0, 0, 140)
@@ -177,8 +175,6 @@ package enum SimulatorExemption: String, Exemption {
     case .pinnedHostDeclaredOff: "The operator must confirm that a pinned host is off."
     case .forcedPinSuperseded:
       "A committed pin that the survivor did not know may win over a forced one."
-    case .rejectedPinBlocksHolder:
-      "Below level 6, a holder whose probe has found a rejected pin needs a restart."
     case .standbyBackoffAwaited:
       "The VIP is served, but a node that gave it up is no standby until its backoff ends."
     case .noStandbyNamed: "Status names no standby, so no takeover can be demanded."
@@ -196,8 +192,6 @@ package enum SimulatorExemption: String, Exemption {
       "Only degraded nodes may have intact copies of a healthy node's entries."
     case .loneSurvivorIsCorrupt:
       "A restart has found corrupt entries, which may define the address, and no peer has a copy."
-    case .slowDiskBelowLevel6:
-      "Below feature level 6, nodes do not compare their disks, so a slow quorum keeps its leader."
     case .writeServedByAnotherNode:
       "After an error, the client has moved from the assessed node to the majority."
     case .diskSpaceReturnedBeforeFailures:

@@ -1,6 +1,6 @@
 internal import Determinism
 
-/// How the load balancers of one simulated address are set up. The default suits feature level 4.
+/// How the load balancers of one simulated address are set up.
 package struct BalancerVariant: Hashable, Sendable {
   package var isDirect = false
   package var hasSource = false

@@ -26,11 +26,12 @@ public enum FaultProfile: String, CaseIterable, Sendable, Codable {
   /// Backups on a second disk that fills up, hangs or is cut off, with crashes, partitions and disk
   /// faults.
   case backups
-
+  /// Starts from the logs of early releases, with crashes, partitions and disk faults.
+  case upgrades
   var hasNetworkFaults: Bool {
-    [.network, .members, .swarm, .hosts, .quotas, .files, .backups].contains(self)
+    [.network, .members, .swarm, .hosts, .quotas, .files, .backups, .upgrades].contains(self)
   }
-  var hasDiskFaults: Bool { [.disks, .swarm, .quotas, .backups].contains(self) }
+  var hasDiskFaults: Bool { [.disks, .swarm, .quotas, .backups, .upgrades].contains(self) }
   var hasCrashes: Bool { self != .calm && self != .network }
   var hasClockFaults: Bool { self == .machines || self == .swarm }
   var hasHostFaults: Bool { self == .machines || self == .swarm || self == .hosts }

@@ -21,7 +21,7 @@ public import Determinism
 /// - Old data directories: restored on one node, while all others have its data.
 /// - Lease reads: on no, some or all nodes, if clock drift is within bounds.
 /// - Large requests: in one seed of eight, 100 puts or 400 keys per command.
-/// - Feature level: usually the newest, otherwise the first, possibly raised during the run.
+/// - Feature level: usually the newest, otherwise the previous one, or the stored data of any earlier.
 /// - Witness: none, or one of three or more voters.
 /// - Service addresses: 0, 2 or 6, optionally with a group, a managed unit, a failing hook and
 ///   load balancers.
@@ -108,8 +108,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
   /// The feature level (cluster-wide behavior version) at which the cluster starts, and whether it
   /// is raised during the simulation.
   public var levels: FeatureLevelScenario
-  /// The number of service addresses (additional floating IPs). They require the vipguard helper
-  /// and the newest feature level.
+  /// The number of service addresses (additional floating IPs). They require the vipguard helper.
   public var services: Int
   /// Whether authentication is enabled, with permissions that change throughout the run.
   public var hasUsers: Bool
@@ -125,8 +124,6 @@ public struct SwarmConfiguration: Hashable, Sendable {
   package var examinesHosts = false
   /// Whether the operator pins service addresses.
   package var pinsAddresses = false
-  /// Whether the cluster stays at feature level 4, as it does during an upgrade.
-  package var staysAtLevel4 = false
   /// For the IPv4 and the IPv6 address that have load balancers.
   package var balancers = [BalancerVariant(), BalancerVariant()]
 
@@ -187,19 +184,20 @@ public struct SwarmConfiguration: Hashable, Sendable {
     keepsLeader = profile != .calm && separateRandom.chance(1, in: 3)
     manyKeys = separateRandom.chance(1, in: 8) ? 400 : 0
     watchers = Int([0, 2, 4].pick(&separateRandom) as UInt64)
-    levels = [.newest, .newest, .newest, .newest, .newest, .first, .raised, .raised].pick(
+    levels = [.newest, .newest, .newest, .newest, .newest, .stored, .raised, .raised].pick(
       &separateRandom)
+    if profile == .upgrades { levels = .stored }
     let addressCount = [0, 0, 2, 6].pick(&separateRandom) as UInt64
     // The fault-free `calm` profile gets no service addresses (floating IPs), because enabling them
     // also injects faults: vipguard helper crashes and node drains.
-    services = hasGuards && levels == .newest && profile != .calm ? Int(addressCount) : 0
-    hasUsers = levels == .newest && profile != .calm && separateRandom.chance(1, in: 4)
+    services = hasGuards && profile != .calm ? Int(addressCount) : 0
+    hasUsers = profile != .calm && separateRandom.chance(1, in: 4)
     drawRoles(profile, &separateRandom)
     drawHostFaults(profile, &separateRandom)
     (limitsClients, deletesFiles) = (profile == .quotas, profile == .files)
     makesBackups = profile == .backups
-    if !staysAtLevel4 { balancers = balancers.map { _ in BalancerVariant(&separateRandom) } }
-    pinsAddresses = services > 0 && !staysAtLevel4 && separateRandom.chance(1, in: 3)
+    balancers = balancers.map { _ in BalancerVariant(&separateRandom) }
+    pinsAddresses = services > 0 && separateRandom.chance(1, in: 3)
   }
 
   private mutating func drawHostFaults(_ profile: FaultProfile, _ random: inout SeededRandom) {
@@ -215,14 +213,14 @@ public struct SwarmConfiguration: Hashable, Sendable {
       return
     }
     hostFaultEvery = .milliseconds([300, 1000, 2500].pick(&random))
-    staysAtLevel4 = services > 0 && random.chance(1, in: 6)
+    if services > 0, random.chance(1, in: 6), levels == .newest { levels = .previous }
   }
 
   private mutating func drawRoles(_ profile: FaultProfile, _ random: inout SeededRandom) {
     hasServiceOptions = services > 0 && random.chance(1, in: 2)
     // The fault-free `calm` profile has no witness: a witness that wins the first election
     // transfers leadership, which causes an extra election.
-    if nodes >= 3, levels == .newest, profile != .calm, random.chance(1, in: 4) {
+    if nodes >= 3, profile != .calm, random.chance(1, in: 4) {
       witness = Int(random.below(UInt64(nodes)))
     }
   }
@@ -241,8 +239,10 @@ public enum LeaseReadMode: Hashable, Sendable {
 public enum FeatureLevelScenario: Hashable, Sendable {
   /// The cluster starts at the newest feature level.
   case newest
-  /// The cluster is created by the first release and never upgraded.
-  case first
-  /// The cluster is created by the first release and upgraded under load.
+  /// The cluster stays at the previous release's level, as it does until an operator raises it.
+  case previous
+  /// The previous release runs the cluster, which gets a rolling upgrade under load.
   case raised
+  /// The nodes start from logs of one of the levels that only stored data has.
+  case stored
 }

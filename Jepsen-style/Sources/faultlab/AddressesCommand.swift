@@ -20,7 +20,7 @@ struct AddressesCommand: AsyncParsableCommand {
   struct TestClusterSetupOptions: ParsableArguments {
     @OptionGroup var location: LabCommand.ClusterDirectoryOptions
     @Option(help: "lan or lan-fast.") var profile = "lan-fast"
-    @Option(help: "The feature level of a new lab, for an earlier release in QUOIN_BIN.")
+    @Option(help: "The feature level of a new lab: 6 for the binaries of 0.4.0 in QUOIN_BIN.")
     var level: UInt8?
 
     func run(watching count: Int, _ scenario: (ServiceAddressTestHarness) async throws -> Void)

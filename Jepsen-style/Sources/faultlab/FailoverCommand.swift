@@ -32,7 +32,7 @@ struct FailoverCommand: AsyncParsableCommand {
   @Flag(help: "Fail, too, when gaps are longer than promised.") var strict = false
   @Flag(help: "With guards that break their promise: must find two holders, and fail.")
   var negativeControl = false
-  @Option(help: "The feature level of a new lab, for an earlier release in QUOIN_BIN.")
+  @Option(help: "The feature level of a new lab: 6 for the binaries of 0.4.0 in QUOIN_BIN.")
   var level: UInt8?
   @OptionGroup var location: LabCommand.ClusterDirectoryOptions
 

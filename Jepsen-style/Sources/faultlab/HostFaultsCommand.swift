@@ -23,7 +23,7 @@ struct HostFaultsCommand: AsyncParsableCommand {
   var machine: [Int32] = []
   @Flag(help: "With guards that do not fence: hang-guard must find two holders.")
   var negativeControl = false
-  @Option(help: "The feature level of a new lab, for an earlier release in QUOIN_BIN.")
+  @Option(help: "The feature level of a new lab: 6 for the binaries of 0.4.0 in QUOIN_BIN.")
   var level: UInt8?
   @OptionGroup var location: LabCommand.ClusterDirectoryOptions
 

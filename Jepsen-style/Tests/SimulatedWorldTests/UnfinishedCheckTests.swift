@@ -11,7 +11,7 @@ struct UnfinishedCheckTests {
   private func healthyCluster() throws -> SimulatedCluster {
     var random = SeededRandom(seed: 1)
     var parameters = SwarmConfiguration(.calm, nodes: 3, &random)
-    (parameters.clients, parameters.watchers, parameters.levels) = (1, 0, .first)
+    (parameters.clients, parameters.watchers, parameters.levels) = (1, 0, .newest)
     let world = try SimulatedCluster(parameters, &random, trace: nil)
     world.isSafetyPhase = false
     try world.runReadyNodes()

@@ -3,22 +3,8 @@ internal import NetworkTypes
 internal import RaftTypes
 
 extension ClusterStatus {
-  package static let level5Rule =
-    "needs feature \(FeatureLevel.addressConditions): upgrade every node and run kvctl cluster "
-    + "upgrade"
-
-  /// Checks a service address against the cluster's feature level and its own addresses.
+  /// Checks a service address against the cluster's own addresses.
   package func validate(_ service: ServiceAddress) throws(DefinitionError) {
-    if level < .pathProbes, let key = service.options.level6Field {
-      let subject =
-        key == "group"
-        ? "a group of more than 7 addresses" : key == "backends" ? "a weight above 32" : key
-      throw DefinitionError(
-        key,
-        "\(subject) needs feature \(FeatureLevel.pathProbes): upgrade every node and run "
-          + "kvctl cluster upgrade")
-    }
-    if level < .addressConditions { try Self.rejectLevel5Settings(of: service) }
     var used = nodes.flatMap { node in
       node.knownAddresses.map { ($0, "an address of node \(node.id.number)") }
     }
@@ -42,21 +28,6 @@ extension ClusterStatus {
           ).inBalancer(index)
         }
       }
-    }
-  }
-
-  private static func rejectLevel5Settings(of service: ServiceAddress) throws(DefinitionError) {
-    guard service.options.startGrace == nil else {
-      throw DefinitionError(
-        "check", "a unit with a network check \(level5Rule), or use program:NAME")
-    }
-    let definition = ServiceAddressDefinition(service)
-    if let key = definition.level5Keys.first { throw DefinitionError(key, "\(key) \(level5Rule)") }
-    guard definition.balancers.count <= 1 else {
-      throw DefinitionError("port", "a second balancer on an address \(level5Rule)").inBalancer(1)
-    }
-    if let key = definition.balancers.first?.level5Keys.first {
-      throw DefinitionError(key, "the balancer's field \(key) \(level5Rule)").inBalancer(0)
     }
   }
 }

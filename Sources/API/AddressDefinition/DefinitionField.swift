@@ -17,14 +17,13 @@ package struct DefinitionField<Record: Sendable>: Sendable {
   package private(set) var dependents: [String] = []
   /// A type of the OpenAPI document that is narrower than `kind`.
   package private(set) var schemaType: String?
-  /// The feature level that a value other than the default requires, if it is 5 or higher.
-  package private(set) var level: Int?
+  /// Whether a listed definition leaves the field out while it has its default.
+  private(set) var hidesDefault = false
   /// The value as text: empty if unset, and otherwise one item unless the field is a list.
   package let items: @Sendable (Record) -> [String]
   let unset: @Sendable (inout Record) -> Void
   private let assign: @Sendable (inout Record, [String]) throws(DefinitionError) -> Void
 
-  package var needsLevel5: Bool { level != nil }
   package var isList: Bool { maxItems != nil }
 
   private init<Value: FieldValue>(
@@ -84,8 +83,7 @@ package struct DefinitionField<Record: Sendable>: Sendable {
   func defaults(to value: some FieldValue) -> Self { with { $0.defaultText = value.fieldText } }
   func clears(_ keys: String...) -> Self { with { $0.dependents = keys } }
   func schema(_ type: String) -> Self { with { $0.schemaType = type } }
-  func level5() -> Self { with { $0.level = 5 } }
-  func level6() -> Self { with { $0.level = 6 } }
+  func hidingDefault() -> Self { with { $0.hidesDefault = true } }
 
   private func with(_ change: (inout Self) -> Void) -> Self {
     var copy = self

@@ -56,9 +56,4 @@ extension DefinitionRecord {
       if !items.isEmpty { try field.set(items, in: &copy) }
     }
   }
-
-  var level5Keys: [String] {
-    Self.fields.filter { $0.needsLevel5 && ![nil, $0.defaultText].contains($0.text(in: self)) }
-      .map(\.key)
-  }
 }

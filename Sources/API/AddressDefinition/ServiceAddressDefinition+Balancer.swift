@@ -68,7 +68,7 @@ extension ServiceAddressDefinition {
 
 extension ServiceAddressDefinition.Balancer: DefinitionRecord {
   package static let fields: [DefinitionField<Self>] = [
-    .init("name", \.name, "Balancer name, if not the service's.").schema("Label").level5(),
+    .init("name", \.name, "Balancer name, if not the service's.").schema("Label"),
     .init("port", required: \.port, "Port for clients: 1 to 65535.").schema("Port"),
     .init("protocol", \.transport, "Protocol to forward.").defaults(to: Transport.tcp),
     .init(
@@ -76,34 +76,32 @@ extension ServiceAddressDefinition.Balancer: DefinitionRecord {
       "Each is IP:PORT or IP:PORT=WEIGHT. Weights are 0 (draining) to 1000."
     ).clears("drained"),
     .init("backend_prefix", \.backendPrefix, "Prefix of keys whose values are further backends."),
-    .init("mode", \.mode, "Address translation or direct server return.").defaults(to: Mode.nat)
-      .level5(),
+    .init("mode", \.mode, "Address translation or direct server return.").defaults(to: Mode.nat),
     .init("affinity", \.affinity, "Whether a client address stays on one backend.")
-      .defaults(to: Affinity.connection).level5(),
-    .init("fallback", \.fallback, "IP:PORT to use while no backend is active.").level5(),
+      .defaults(to: Affinity.connection).hidingDefault(),
+    .init("fallback", \.fallback, "IP:PORT to use while no backend is active."),
     .init("backend_check", \.backendCheck, "tcp, none or an HTTP path. Default: tcp; none for UDP.")
       .clears(
         "backend_check_port", "backend_check_tls", "backend_check_host", "backend_check_interval",
         "backend_check_timeout", "backend_check_rise", "backend_check_fall"),
     .init("backend_check_port", \.backendCheckPort, "Port to check, if not the backend's.")
-      .schema("Port")
-      .level5(),
+      .schema("Port"),
     .init("backend_check_tls", \.backendCheckTLS, "Whether an HTTP check uses TLS.")
-      .defaults(to: false).level5(),
-    .init("backend_check_host", \.backendCheckHost, "Host header of an HTTP check.").level5(),
+      .defaults(to: false).hidingDefault(),
+    .init("backend_check_host", \.backendCheckHost, "Host header of an HTTP check."),
     .init("backend_check_interval", \.backendCheckInterval, "Backend check interval.")
-      .defaults(to: CheckTiming().interval).level5(),
+      .defaults(to: CheckTiming().interval).hidingDefault(),
     .init("backend_check_timeout", \.backendCheckTimeout, "Backend check timeout.")
-      .defaults(to: CheckTiming().timeout).level5(),
+      .defaults(to: CheckTiming().timeout).hidingDefault(),
     .init("backend_check_rise", \.backendCheckRise, "Passed checks until a backend is up again.")
-      .defaults(to: CheckTiming().rise).level5(),
+      .defaults(to: CheckTiming().rise).hidingDefault(),
     .init("backend_check_fall", \.backendCheckFall, "Failed checks until a backend is down.")
-      .defaults(to: CheckTiming().fall).level5(),
+      .defaults(to: CheckTiming().fall).hidingDefault(),
     .init("on_backend_down", \.onBackendDown, "What happens to a failed backend's TCP connections.")
-      .defaults(to: DownAction.keep).level6(),
+      .defaults(to: DownAction.keep).hidingDefault(),
     .init(
       "drained", list: \.drained, LoadBalancerConfig.maxBackends,
       "The weights to restore to drained backends, as IP:PORT=WEIGHT."
-    ).level5(),
+    ),
   ]
 }

@@ -1,9 +1,9 @@
 internal import JSONText
 internal import NetworkTypes
 
-// In the API, the first balancer's fields are members of the address's object, where older clients
-// and servers expect them, and `balancers` lists the others. No value appears twice, so a client
-// can change any member and send the object back. A request may also put all of them in the list.
+// In the API, the first balancer's fields are members of the address's object, and `balancers`
+// lists the others. No value appears twice, so a client can change any member and send the object
+// back. A request may also put all of them in the list.
 extension ServiceAddressDefinition {
   /// The name of a balancer's field in the address's object.
   package static func flatKey(_ key: String) -> String { key == "name" ? "balancer_name" : key }

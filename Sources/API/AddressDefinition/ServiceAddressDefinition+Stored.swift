@@ -5,8 +5,7 @@ internal import RaftTypes
 
 // Validation, and conversion to and from the replicated form.
 extension ServiceAddressDefinition {
-  /// Spells out the defaults that the API has always reported. Those of level 5 are left out,
-  /// because an older server would reject the fields.
+  /// Spells out the defaults of the common fields, as the API reports them.
   package init(_ service: ServiceAddress) {
     let (options, address) = (service.options, "\(service.address)")
     self.init(
@@ -27,7 +26,7 @@ extension ServiceAddressDefinition {
     source = options.source?.description
     probe = options.isProbed ? .on : .off
     balancers = options.balancers.map(Balancer.init)
-    removeDefaults(where: \.needsLevel5)
+    removeDefaults(where: \.hidesDefault)
   }
 
   /// Validates the definition, and returns it in standard spelling and without default values. The

@@ -19,7 +19,7 @@ extension ServiceAddressDefinition.Balancer {
     (backendCheckRise, backendCheckFall) = (UInt64(config.checkRise), UInt64(config.checkFall))
     drained = config.backends.filter { $0.drainedWeight > 0 }
       .map { "\($0.endpoint)=\($0.drainedWeight)" }
-    removeDefaults(where: \.needsLevel5)
+    removeDefaults(where: \.hidesDefault)
   }
 
   func stored(addingTo service: ServiceAddress) throws(DefinitionError) -> LoadBalancerConfig {
@@ -47,7 +47,7 @@ extension ServiceAddressDefinition.Balancer {
       try require(!targets.contains(server.target), "fallback", "must not also be a backend")
       config.fallback = server
     }
-    // An older client changes `backends` without `drained`, so a stale entry is no error.
+    // A client may change `backends` without `drained`, so a stale entry is no error.
     for text in drained {
       let entry = try Self.backend(text, "drained")
       if let index = targets.firstIndex(of: entry.target), config.backends[index].weight == 0 {

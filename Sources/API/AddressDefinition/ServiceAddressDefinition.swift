@@ -104,15 +104,15 @@ extension ServiceAddressDefinition: DefinitionRecord {
     .init("stop_timeout", \.stopTimeout, "Time until a stopping unit is killed.")
       .defaults(to: defaultStopTimeout),
     .init("start_grace", \.startGrace, "Time for a started unit to pass its network check.")
-      .defaults(to: Duration(span: ServiceAddressOptions.defaultStartGrace)).level5(),
+      .defaults(to: Duration(span: ServiceAddressOptions.defaultStartGrace)).hidingDefault(),
     .init(
       "group", list: \.group, ServiceAddressOptions.maxGroupedAddresses,
       "Addresses that always move with this one."
     ).schema("IPAddress"),
     .init("source", \.source, "Floating source address on the backends' network.")
-      .schema("IPAddress").level5(),
+      .schema("IPAddress"),
     .init("probe", \.probe, "Whether other members test the address as a client would.")
-      .defaults(to: Probe.on).level6(),
+      .defaults(to: Probe.on).hidingDefault(),
   ]
 
   static let defaultStopTimeout = Duration.seconds(3)

@@ -30,7 +30,7 @@ extension ClientError.Cause {
   /// cause, so servers must not change the phrases matched here.
   package init?(decoding message: String, code: ClientError.Code) {
     switch code {
-    case .stopping where message.contains(ReleasedRemarks.supersededPrefix): self = .superseded
+    case .stopping where message.contains(StatusPhrase.superseded): self = .superseded
     case .badRequest where message.contains("speaks TLS"): self = .tlsRequired
     case .badRequest where message.contains("Idempotency-Key"),
       .overloaded where message.contains("Idempotency-Key"):

@@ -59,12 +59,11 @@ extension ClientError {
         (.unauthenticated, "the user was removed or the password changed; log in again")
       case .forbidden(let privilege): (.permissionDenied, privilege.denialMessage)
       case .rights(let error): error.codeAndMessage
-      // Version 0.2.0 clients look for `Idempotency-Key` here before they retry without the header.
       case .malformed:
         (
           .badRequest,
-          "this request, or its Idempotency-Key, needs a higher cluster feature level; run "
-            + "`kvctl cluster upgrade` once every node runs the new version"
+          "this request needs a higher cluster feature level; run `kvctl cluster upgrade` once "
+            + "every node runs the new version"
         )
       }
     self.init(

@@ -18,7 +18,7 @@ public struct ClusterStatus: Hashable, Sendable {
   /// The members whose binaries do not support `newestLevel`, according to the responding node.
   public var behindNewest: [NodeID]
   /// The service addresses according to the leader or, without one, to the responding node. Nil if
-  /// unknown, as on a follower below feature level 6.
+  /// unknown.
   package var addresses: [AddressSummary]?
   /// During a joint membership change, the old and the new voters. Otherwise empty.
   package var jointVoters: [[NodeID]] = []
@@ -27,7 +27,7 @@ public struct ClusterStatus: Hashable, Sendable {
 
   public init(
     cluster: ClusterID, term: Term, leader: NodeID?, revision: Revision,
-    vip: VirtualAddressStatus?, nodes: [NodeStatus], canLose: Int, level: FeatureLevel = .first,
+    vip: VirtualAddressStatus?, nodes: [NodeStatus], canLose: Int, level: FeatureLevel = .newest,
     newestLevel: FeatureLevel = .newest, behindNewest: [NodeID] = []
   ) {
     self.cluster = cluster

@@ -47,22 +47,22 @@ extension Command.Operation {
     case .lease, .settle:
       FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "lease", isAudited: false)
     case .release: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "release")
-    case .service(.define(let service)) where service.options.level6Field != nil,
-      .service(.redefine(let service, _)) where service.options.level6Field != nil:
-      FeatureAndAuditTraits(level: .pathProbes, auditAction: "change addresses")
+    case .service(.define(let service)) where service.options.needsLevel6,
+      .service(.redefine(let service, _)) where service.options.needsLevel6:
+      FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change addresses")
     case .service(.pin(_, .adopt(_, let next, _))) where next.pinToken != nil:
       FeatureAndAuditTraits(level: .timedTokens, auditAction: "change addresses")
     case .service(.resume):
-      FeatureAndAuditTraits(level: .outageHistory, auditAction: "change addresses")
+      FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change addresses")
     case .service(let operation) where operation.needsLevel5:
-      FeatureAndAuditTraits(level: .addressConditions, auditAction: "change addresses")
+      FeatureAndAuditTraits(level: FeatureLevel(5), auditAction: "change addresses")
     case .service(.define(let service)) where service.needsLevel4:
       FeatureAndAuditTraits(level: FeatureLevel(4), auditAction: "change addresses")
     case .service: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "change addresses")
     case .raiseRevision:
       FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "raise the revision")
     case .rights: FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "change users")
-    case .quota: FeatureAndAuditTraits(level: .quotas, auditAction: "change a quota")
+    case .quota: FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change a quota")
     }
   }
 

@@ -42,7 +42,7 @@ public struct Command: Hashable, Sendable {
   public var level: FeatureLevel {
     let minLevel =
       caller != nil ? FeatureLevel(3) : key != nil || lock != nil ? FeatureLevel(2) : .first
-    return max(forwardedID == nil ? minLevel : ForwardedWriteID.level, operation.traits.level)
+    return max(forwardedID == nil ? minLevel : FeatureLevel(5), operation.traits.level)
   }
 
   /// The state change that a command performs.

@@ -8,8 +8,6 @@ package import RaftTypes
 /// node u64 | run u64 | term u64 | sequence u64
 /// ```
 package struct ForwardedWriteID: Hashable, Sendable {
-  /// The first feature level at which a command may have an ID.
-  package static var level: FeatureLevel { FeatureLevel(5) }
   static var encodedSize: Int { 32 }
 
   package let node: NodeID

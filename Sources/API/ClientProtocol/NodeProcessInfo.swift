@@ -50,7 +50,7 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package init() {}
 
   /// Reads named fields, and skips those of later releases.
-  package init(fieldsFrom reader: inout ByteReader) throws(BinaryDecodingError) {
+  package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init()
     for _ in 0..<(try reader.readCount(limit: Limits.infoFields)) {
       let name = try reader.readText(limit: Limits.name)
@@ -59,7 +59,7 @@ package struct NodeProcessInfo: Hashable, Sendable {
     }
   }
 
-  package func writeFields(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     let fields = NodeInfoField.forPeers.compactMap { field in
       field.read(self).map { (field.name, $0) }
     }
@@ -68,31 +68,5 @@ package struct NodeProcessInfo: Hashable, Sendable {
       writer.write(text: name.description)
       writer.write(text: value)
     }
-  }
-
-  /// Reads the fixed layout of feature levels 4 and 5.
-  package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
-    self.init()
-    func optional() throws(BinaryDecodingError) -> UInt64? {
-      try reader.readBool() ? try reader.readUInt64() : nil
-    }
-    host = try reader.readText(limit: Limits.text)
-    version = try reader.readText(limit: Limits.text)
-    uptimeSeconds = try reader.readUInt64()
-    backupAgeSeconds = try optional()
-    certificateSecondsLeft = try optional()
-    lagMilliseconds = try optional()
-    (isWitness, isPreferredLeader) = (try reader.readBool(), try reader.readBool())
-  }
-
-  package func write(to writer: inout ByteWriter) {
-    writer.write(text: host)
-    writer.write(text: version)
-    writer.write(uptimeSeconds)
-    for value in [backupAgeSeconds, certificateSecondsLeft, lagMilliseconds] {
-      writer.write(optional: value) { $0.write($1) }
-    }
-    writer.write(isWitness)
-    writer.write(isPreferredLeader)
   }
 }

@@ -30,10 +30,7 @@ public struct NodeStatus: Hashable, Sendable {
   /// The problems that the node reports about itself.
   package var conditions: [NodeCondition] = []
   /// Warnings for the operator, one sentence each. Empty if the node is healthy.
-  public var remarks: [String] {
-    get { conditions.map(\.message) }
-    set { conditions = newValue.map(ReleasedRemarks.condition) }
-  }
+  public var remarks: [String] { conditions.map(\.message) }
   /// Whether the node has a backup destination (the `backup.to` setting), or nil if the node did
   /// not report it.
   public var makesBackups: Bool?

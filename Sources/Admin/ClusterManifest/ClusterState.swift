@@ -41,12 +41,11 @@ package struct ClusterState {
       state.addresses.append(definition)
       if address.pin != nil { state.pinned.append(definition.address) }
     }
-    guard state.status.level >= Command.Operation.rights([]).traits.level else { return state }
     let authentication = try await client.authenticationStatus()
     state.caller = authentication.isEnabled ? authentication.user : nil
     state.roles = try await client.roles()
     state.users = try await client.users().map { ($0.name, $0.roles) }
-    if state.status.level >= .quotas { state.quotas = try await client.quotas() }
+    state.quotas = try await client.quotas()
     return state
   }
 

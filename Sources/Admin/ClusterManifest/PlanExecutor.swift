@@ -35,7 +35,7 @@ package struct PlanExecutor {
     switch operation {
     case .define(let new, let old): try await define(new, replacing: old)
     case .removeAddress(let address):
-      // An older server still lists an address that an earlier run has removed.
+      // Somebody may have removed the address since the plan was made.
       do { try await client.removeServiceAddress(address) } catch {
         guard error.code == .notFound else { throw error }
       }

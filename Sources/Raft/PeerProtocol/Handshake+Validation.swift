@@ -93,8 +93,9 @@ extension Handshake.Rejection: CustomStringConvertible {
       "two processes use node ID \(node); stop the one on the copied disk or cloned machine, "
         + "and give it its own ID and an empty data directory"
     case .unknownLevel(let levels):
-      "the cluster is at feature \(levels.lowerBound), which one of the two binaries "
-        + "does not support: upgrade the older node"
+      "one of the two nodes needs a feature level from \(levels.lowerBound.number) to "
+        + "\(levels.upperBound.number), and the other has none of them: upgrade the older node, "
+        + "as docs/guides/UPGRADING.md describes"
     case .unknownMember(let node): "\(node) is not a member: it was removed or never added"
     case .replacedDisk(let disk):
       "the cluster expects disk ID \(disk) for this node ID; waiting for the leader to admit "

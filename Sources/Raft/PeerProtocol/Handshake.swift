@@ -13,8 +13,8 @@ package enum Handshake {
     package let cluster: ClusterID?
     package let node: NodeID
     package let incarnation: DiskIncarnation
-    /// A random ID per process, which distinguishes nodes running on copies of one disk. Nil if the
-    /// peer runs the older release 67a7e5d, which does not send it.
+    /// A random ID per process, which distinguishes nodes running on copies of one disk. The
+    /// transport adds it.
     package let process: UInt64?
 
     package init(
@@ -46,7 +46,8 @@ package enum Handshake {
     package let address: String
 
     package init(
-      levels: ClosedRange<FeatureLevel> = .first ... .newest, identity: Identity, expects: NodeID,
+      levels: ClosedRange<FeatureLevel> = .oldestLive ... .newest, identity: Identity,
+      expects: NodeID,
       channel: PeerChannelKind, configuration: LogIndex, address: String
     ) {
       self.levels = levels
@@ -78,7 +79,7 @@ package enum Handshake {
 
     package init(
       identity: Identity, members: SortedMap<NodeID, DiskIncarnation>, configuration: LogIndex,
-      level: FeatureLevel = .first
+      level: FeatureLevel = .oldestLive
     ) {
       self.identity = identity
       self.members = members
@@ -86,8 +87,8 @@ package enum Handshake {
       self.level = level
     }
 
-    /// The feature levels that this node accepts.
-    var levels: ClosedRange<FeatureLevel> { level...max(level, .newest) }
+    /// The feature levels that this node accepts. A peer must support one of them.
+    var levels: ClosedRange<FeatureLevel> { max(level, .oldestLive)...max(level, .newest) }
   }
 
   /// The reason a handshake was rejected. Each requires a configuration change to resolve.

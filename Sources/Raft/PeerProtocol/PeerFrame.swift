@@ -24,11 +24,11 @@ package enum PeerFrame: Hashable, Sendable {
   case assignmentReleased(UInt64)
   /// The client TCP connections that are open on the sender's virtual IP. Delivery is best effort.
   case flows(VIPConnectionUpdate)
-  /// May be dropped. Requires feature level 5.
+  /// May be dropped.
   indirect case balancer(BalancerUpdate)
-  /// May be dropped. Requires feature level 6.
+  /// May be dropped.
   indirect case probe(PeerProbe)
-  /// May be dropped. Requires feature level 6.
+  /// May be dropped.
   indirect case path(PathReport)
 }
 

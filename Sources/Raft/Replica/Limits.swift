@@ -92,8 +92,7 @@ package struct Limits: Hashable, Sendable {
   package var minShutdownSnapshotBytes: UInt64 = 16 << 20
   /// Maximum size of a snapshot chunk in bytes. Sending 256 KiB takes 2 ms at 1 Gbit/s.
   package var chunkBytes = 256 << 10
-  /// The maximum number of warnings in a node's status, and the maximum length of each.
-  static let warnings = 8
+  /// The maximum length of a condition's message.
   static let warningBytes = 1000
   /// The maximum number of conditions in a node's status: more than it can have at once.
   static let conditions = 64

@@ -102,7 +102,7 @@ package struct Replica: Sendable {
     if now >= historyDue { prepareHistory() }
     repeat { stepCore() } while hasInputs
     if paths.reconcile(address, services, &state) { applyPathVerdicts() }
-    if services.reconcile(&requests, members, &state) { while hasInputs { stepCore() } }
+    if services.reconcile(&requests, &state) { while hasInputs { stepCore() } }
     address.reconcile(mayClaim: shutdown.acceptsClients, &state)
     reconcileFitness()
     if case .leading? = reported, let successor = state.core.successorBeforeRemoval {
@@ -113,7 +113,6 @@ package struct Replica: Sendable {
       }
     }
     if handover.isActive { reconcileHandover() }
-    if case .leading? = reported { shutdown.recordLeadership(at: state.now) }
     if state.isLeaving {
       shutdown.reconcile(services, &handover, &state)
       reconcileHandover()
@@ -283,7 +282,7 @@ package struct Replica: Sendable {
     case .forward(let call): requests.receiveForwarded(call, from: peer, &state)
     case .forwardReply(let reply): requests.relay(reply, from: peer, &state)
     case .statusRequest(let request):
-      let report = ownReport.encoded(for: request.bytes)
+      let report = ownReport.encoded()
       state.send(.statusReply(PeerRPCMessage(id: request.id, bytes: report)), to: peer)
     case .statusReply(let reply):
       shutdown.receiveStatus(reply.bytes, from: peer, &state)
@@ -337,7 +336,7 @@ package struct Replica: Sendable {
         members.raiseLevel(to: level, requestID, &requests, &state)
       case .status(let requestID):
         let id = requests.remoteID(of: requestID)
-        if statuses.begin(requestID, id: id, ownReport, members, &state) {
+        if statuses.begin(requestID, id: id, ownReport, &state) {
           respondWithStatus(requestID)
         }
       case .serviceRequest(let query, let origin):
@@ -394,7 +393,6 @@ package struct Replica: Sendable {
   private mutating func prepareHistory() {
     historyDue = state.now + .milliseconds(1)
     if let time = state.core.leaseFrom { state.recordLeaderContact(in: state.core.term, at: time) }
-    guard state.store.level >= .outageHistory else { return }
     state.core.reportsKnownLeader = state.leaderLoss.isSteady
     // `logClock` never goes back, so a follower does not read it: its clock may be wrong for now.
     let leader = state.core.leader
@@ -545,8 +543,7 @@ package struct Replica: Sendable {
     let isFit = canLead && isHealthy
     state.core.hasFailedDisk = state.diskIsHung || state.diskIsFull
     state.core.isFit = isFit && !state.isLeaving
-    state.core.isFallback =
-      canLead && !isFit && !state.isLeaving && state.store.level >= .fallbackLeaders
+    state.core.isFallback = canLead && !isFit && !state.isLeaving
     guard state.core.isLeader, !handover.isActive, state.now >= fitness.backoffUntil else { return }
     let needsNewTerm = address.isRelinquished(in: state.core.term) && state.core.isAtRest
     let givesWay = !isFit && hasBetterSuccessor(canLead: canLead) && canSuccessorCommit

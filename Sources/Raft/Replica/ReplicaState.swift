@@ -67,10 +67,20 @@ package struct ReplicaState: Sendable {
     return members[settings.id] == nil || rejectingPeers.contains { members[$0] != nil }
   }
 
-  /// Whether this node is the leader and has applied every entry committed in earlier terms.
+  /// Whether the store has reached a level at which the node serves. Until then it votes,
+  /// replicates, responds to reads and keeps its pins, but takes no write and no address.
+  package var isLive: Bool { store.level >= .oldestLive }
+
+  /// Whether this node is the leader, has applied every entry of earlier terms, and may propose.
   var isEstablishedLeader: Bool {
     guard case .leader(let leadership) = core.role else { return false }
-    return store.appliedIndex >= leadership.termStart
+    return store.appliedIndex >= leadership.termStart && isLive
+  }
+
+  /// Whether the node follows a leader of 0.4.0, which raises the level only on request.
+  package var awaitsUpgrade: Bool {
+    !isLive && core.leader != nil && !core.isLeader && hasAppliedInTerm
+      && store.appliedIndex == core.log.last.index
   }
 
   var hasAppliedInTerm: Bool { core.log.term(at: store.appliedIndex) == core.term }
@@ -103,11 +113,10 @@ package struct ReplicaState: Sendable {
     effects.frames.append(OutboundFrame(to: peer, frame: frame))
   }
 
-  /// Builds a proposal for an internal command, which needs no permission. At feature level 3 and
-  /// above the caller is always set to `.cluster`, because authentication may be enabled before the
-  /// command is applied.
+  /// Builds a proposal for an internal command. It always names its caller, because authentication
+  /// may be enabled before the command is applied.
   func ownProposal(_ operation: Command.Operation) -> Proposal {
-    let command = Command(operation, caller: store.level > FeatureLevel(2) ? .cluster : nil)
+    let command = Command(operation, caller: .cluster)
     return Proposal(ticket: Self.internalRequestID, payload: .command(command.encoded()[...]))
   }
 

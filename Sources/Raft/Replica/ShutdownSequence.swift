@@ -29,7 +29,6 @@ struct ShutdownSequence: Sendable {
   /// Whether the node has led since the stop began. Leadership can move along with the services.
   private var hasLed = false
   private var hasResigned = false
-  private var lastLed: Instant?
 
   /// Bounds the transfers and the wait for a successor together.
   private var leadershipDeadline: Instant { transferDeadline + Limits.succession }
@@ -49,8 +48,6 @@ struct ShutdownSequence: Sendable {
     enter(.movingServices, until: node.now + services.handoverTimeout(node))
   }
 
-  mutating func recordLeadership(at now: Instant) { lastLed = now }
-
   mutating func receiveStatus(_ bytes: Bytes, from peer: NodeID, _ node: inout ReplicaState) {
     // A report that cannot be decoded counts as silence, which has a deadline.
     guard succession != nil, let report = try? NodeStatusReport(decoding: bytes),
@@ -60,14 +57,7 @@ struct ShutdownSequence: Sendable {
   }
 
   mutating func clientsDrained(_ node: inout ReplicaState) {
-    guard case .drainingClients = stage else { return }
-    // Writes that followers forwarded before the election may still be in transit. Without a
-    // `ForwardedWriteID`, only this node's response tells a follower that it may resend them.
-    if let lastLed, !node.core.isLeader, node.store.level < ForwardedWriteID.level {
-      stageDeadline = min(stageDeadline, lastLed + node.settings.consensus.electionMost)
-    } else {
-      stageDeadline = node.now
-    }
+    if case .drainingClients = stage { stageDeadline = node.now }
   }
 
   mutating func reconcile(
@@ -84,8 +74,7 @@ struct ShutdownSequence: Sendable {
       enter(.drainingClients, until: node.now + node.settings.drainTimeout)
     }
     if case .resigned = stage, node.core.isLeader || hasAwaitedSuccessor(&node) {
-      enter(.drainingClients, until: node.now + node.settings.consensus.electionMost)
-      clientsDrained(&node)
+      enter(.drainingClients, until: node.now)
     }
     guard case .drainingClients = stage, node.now >= stageDeadline else { return }
     if node.core.successor != nil, !hasResigned, node.now < leadershipDeadline {

@@ -10,13 +10,9 @@ package import RaftTypes
 package struct PathProbe: Sendable {
   private let member: Member
   private let roundTripLimit: Duration?
-  private let testsMTU: Bool
-
-  /// - Parameters:
-  ///   - roundTripLimit: nil if the member may be far away.
-  ///   - testsMTU: whether the member is known to ignore a connection that sends zeros.
-  package init(to member: Member, roundTripLimit: Duration?, testsMTU: Bool) {
-    (self.member, self.roundTripLimit, self.testsMTU) = (member, roundTripLimit, testsMTU)
+  /// - Parameter roundTripLimit: nil if the member may be far away.
+  package init(to member: Member, roundTripLimit: Duration?) {
+    (self.member, self.roundTripLimit) = (member, roundTripLimit)
   }
 
   package func run(on loop: any EventLoop) async -> [HostCheck] {
@@ -68,7 +64,6 @@ package struct PathProbe: Sendable {
     let roundTrip = HostCheck(
       "round_trip", "has a round trip of \(time.millisecondsText) to \(member.id)\(limit)",
       failure: time > roundTripLimit ?? time ? .networkSlow : nil, peer: member.id)
-    guard testsMTU else { return [roundTrip] }
     // Exactly one full segment, because a virtual link may pass several as one oversized packet.
     let size = min(Int(info.tcpi_snd_mss), Limits.segmentBytes)
     channel.writeAndFlush(ByteBuffer(repeating: 0, count: size), promise: nil)

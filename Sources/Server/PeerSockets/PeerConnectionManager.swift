@@ -67,7 +67,7 @@ package final class PeerConnectionManager: PeerLinks {
   /// Connects to new members, updates changed addresses, and closes links to removed members or
   /// replaced disks.
   package func setPeers(
-    _ members: SortedMap<NodeID, Member>, configuration: LogIndex, level: FeatureLevel = .first
+    _ members: SortedMap<NodeID, Member>, configuration: LogIndex, level: FeatureLevel = .oldestLive
   ) {
     eventLoop.preconditionInEventLoop()
     guard !isClosed else { return }

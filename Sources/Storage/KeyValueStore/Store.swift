@@ -102,7 +102,7 @@ public struct Store: Sendable {
         oldest: contents.oldestRevision)
     case .address(let bytes):
       advance(to: entry.index, time: entry.logTime)
-      if level >= .addressConditions, let failover = try? VIPFailoverRecord(decoding: bytes) {
+      if level >= .vipDowntime, let failover = try? VIPFailoverRecord(decoding: bytes) {
         contents.addresses.note(failover, in: entry.term, at: entry.logTime)
       }
       guard let action = try? VIPClaimEvent(decoding: bytes) else { return nil }

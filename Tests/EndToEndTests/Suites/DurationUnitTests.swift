@@ -10,8 +10,8 @@ extension EndToEnd {
   struct DurationUnitTests {
     private static let bare = #"{"ttl":3600}"#
 
-    private func start(_ cluster: Cluster, level: UInt8) async throws {
-      try cluster.launcher.bootstrap(Array(cluster.ids), level: FeatureLevel(level))
+    private func start(_ cluster: Cluster) async throws {
+      try cluster.launcher.bootstrap(Array(cluster.ids), level: .oldestLive)
       for id in cluster.ids {
         try cluster.launcher.spec(id).writeConfiguration()
         try cluster.start(id)
@@ -22,11 +22,10 @@ extension EndToEnd {
     }
 
     @Test(
-      "a follower's client holds up an upgrade, and is named only to root",
-      arguments: [5, 6] as [UInt8])
-    func sender(level: UInt8) async throws {
+      "a follower's client holds up an upgrade, and is named only to root")
+    func sender() async throws {
       try await Cluster.use(starting: false) { cluster in
-        try await start(cluster, level: level)
+        try await start(cluster)
         let token = try await cluster.addApplications(["ann"])[0]
         let follower = try await cluster.leader() % cluster.count + 1
         let granted = try cluster.http("POST /v1/leases", Self.bare, at: follower, token: token)
@@ -55,7 +54,7 @@ extension EndToEnd {
     @Test("an unreachable member holds up an upgrade, and kvctl's own requests do not")
     func unreachable() async throws {
       try await Cluster.use(starting: false) { cluster in
-        try await start(cluster, level: 6)
+        try await start(cluster)
         #expect(try await cluster.ctl("lease", "grant", "10").code == 0)
         #expect(try await cluster.ctl("put", "a", "b", "--ttl", "10").code == 0)
         #expect(

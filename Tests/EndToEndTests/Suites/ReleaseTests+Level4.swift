@@ -30,7 +30,6 @@ extension EndToEnd.ReleaseTests {
           at: 2411, in: ("bGF0ZS1vcmRlci8=", "bGF0ZS1vcmRlcjA="),
           ["bGF0ZS1vcmRlci9i", "bGF0ZS1vcmRlci9h"], cluster)
         try await expect([early, late], in: cluster)
-        #expect(try await cluster.client.status().level == FeatureLevel(4))
         try await cluster.waitForConvergence()
       }
     }

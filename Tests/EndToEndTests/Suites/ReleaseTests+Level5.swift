@@ -24,7 +24,6 @@ extension EndToEnd.ReleaseTests {
         #expect(try await cluster.client.put("after", "x").revision == Revision(2416))
         for objects in [early, late] { try await release.expectHistory(of: objects, in: cluster) }
         try await expect([early, late], in: cluster)
-        #expect(try await cluster.client.status().level == release.level)
         try await cluster.waitForConvergence()
       }
     }

@@ -1,6 +1,7 @@
 import ClusterHarness
 import KeyValueClient
 import RaftTypes
+import TestTraits
 import Testing
 
 extension EndToEnd.ReleaseTests {
@@ -34,16 +35,31 @@ extension EndToEnd.ReleaseTests {
       }
     }
 
-    @Test("an upgrade that stops at level 6 says that it has raised the level")
-    func partialRaise() async throws {
+    @Test(
+      "beside 0.4.0 at level 5, a node waits and names the command that ends the wait",
+      ReleasedBinaries.arePresent)
+    func behindTheGate() async throws {
       try await Cluster.use(starting: false) { cluster in
-        try await ReleaseFixture.level2.openData(in: cluster)
-        #expect(try cluster.http("POST /v1/leases", #"{"ttl":60000}"#).status == 200)
-        let errors = try await eventually("only the TTL holds up the upgrade") { () -> String? in
-          let errors = try await cluster.ctl("cluster", "upgrade").errors
-          return errors.contains("feature level 6") ? errors : nil
+        let (release, old) = (ReleaseFixture.level5, try await cluster.unpackReleased("kvnode"))
+        try await release.installData(in: cluster)
+        try release.launch([1, 2], in: cluster, as: old)
+        try await cluster.waitUntilServing()
+        try release.launch([3], in: cluster)
+        let node = cluster.client(at: cluster.endpoint(3), deadline: .seconds(8))
+        _ = try await eventually("the node says why it is not ready") {
+          let reply = try? cluster.http("GET /readyz", at: 3)
+          return reply?.status == 503 && reply?.text.contains("cluster upgrade") == true
+            ? true : nil
         }
-        #expect(errors.contains("was raised to feature level 6"))
+        let error = await #expect(throws: ClientError.self) { try await node.put("new", "x") }
+        #expect(error?.outcome == .notApplied && error?.message.contains("cluster upgrade") == true)
+        let status = try await cluster.ctl("status")
+        #expect(status.output.contains("serves only from feature level 6"), "\(status.output)")
+
+        #expect(try await node.upgrade() == .oldestLive)
+        try await release.expectKeys(in: cluster)
+        try await node.put("new", "x")
+        try await cluster.waitForConvergence()
       }
     }
 

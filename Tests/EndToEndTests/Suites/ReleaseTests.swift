@@ -31,47 +31,6 @@ extension EndToEnd.ReleaseTests {
         #expect(try await cluster.ctl("ls", "--count").output == "3043\n")
       }
     }
-
-    @Test("the history of a deleted key is found after its compaction, before and after the raise")
-    func historyAfterCompaction() async throws {
-      try await Cluster.use(starting: false) { cluster in
-        try await release.openData(in: cluster)
-        let client = cluster.client
-        let compacted = try await client.put("gone", "last value").revision
-        try await client.compact(before: compacted)
-        #expect(try await cluster.ctl("history", "never").code == 3)
-        try await client.delete("gone")
-        let before = try await cluster.ctl("history", "gone")
-        #expect(before.output.contains("last value"), "\(before.errors)")
-
-        _ = try await eventually("the level is raised") { () -> Bool? in
-          try await cluster.ctl("cluster", "upgrade").code == 0 ? true : nil
-        }
-        try await cluster.waitForConvergence()
-        let after = try await cluster.ctl("history", "gone")
-        #expect(after.output.contains("last value"), "\(after.errors)")
-        // Released clients read and watch at the reported revision, and do not retry.
-        for id in cluster.ids {
-          let node = cluster.client(at: cluster.endpoint(id))
-          let oldest = try #require(try await node.node().oldestRevision)
-          #expect(oldest == compacted.next)
-          #expect(try await node.get("app/config/1", revision: oldest) != nil)
-          let change = try await node.watch(.prefix("gone"), from: oldest).first { _ in true }
-          #expect(change?.revision == compacted.next)
-        }
-
-        // The second compaction has nothing left to discard.
-        for _ in 1...2 {
-          let result = try await cluster.ctl("compact", "--keep", "1")
-          #expect(result.code == 0, "\(result.errors)")
-          #expect(result.output.contains("begins at revision \(compacted.next.number)"))
-          let error = await #expect(throws: ClientError.self) {
-            try await client.get("gone", revision: compacted)
-          }
-          #expect(error?.code == .compacted)
-        }
-      }
-    }
   }
 
   @Suite("d29a9eb, level 2")
@@ -85,7 +44,6 @@ extension EndToEnd.ReleaseTests {
         #expect(try await cluster.client.put("after", "x").revision == Revision(134))
         #expect(try await cluster.ctl("get", "late-config", "--revision", "130").output == "first")
         try await expectObjects(count: 2, in: cluster)
-        #expect(try await cluster.client.status().level == release.level)
       }
     }
 
@@ -134,7 +92,6 @@ extension EndToEnd.ReleaseTests {
           #expect(old.output == "first", "\(old.errors)")
         }
         #expect(try await cluster.client.put("after", "x").revision == Revision(3014))
-        #expect(try await cluster.client.status().level == FeatureLevel(3))
         try await cluster.waitForConvergence()
       }
     }

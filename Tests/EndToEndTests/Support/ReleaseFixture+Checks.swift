@@ -52,18 +52,30 @@ extension ReleaseFixture {
     if access(cluster.directory(1) + "/users-sign-in", F_OK) == 0 { cluster.logIn(Self.root) }
   }
 
-  /// Starts nodes on the installed data, and compares all keys.
+  /// Starts nodes on the installed data, which must reach level 6, and compares all keys.
   func start(_ ids: [Int], in cluster: Cluster) async throws {
+    try launch(ids, in: cluster)
+    try await cluster.waitUntilServing()
+    try await expectKeys(in: cluster)
+    try await expectLive(cluster)
+  }
+
+  private func expectLive(_ cluster: Cluster) async throws {
+    _ = try await eventually("the level is raised without a request") {
+      try await cluster.client.status().level == .oldestLive ? true : nil
+    }
+  }
+
+  /// - Parameter program: The kvnode binary to run, or nil for this build.
+  func launch(_ ids: [Int], in cluster: Cluster, as program: String? = nil) throws {
     for id in ids {
       try cluster.start(
         id,
         [
           "--node-data", cluster.directory(id), "--listen-client", "\(cluster.endpoint(id))",
           "--listen-peer", "\(cluster.peer(id))",
-        ])
+        ], program: program)
     }
-    try await cluster.waitUntilServing()
-    try await expectKeys(in: cluster)
   }
 
   /// Checks what `kvctl restore` reports of the release's backups, at their end and at an earlier
@@ -80,6 +92,7 @@ extension ReleaseFixture {
     #expect(last.output.hasPrefix(newest), "\(last)")
     try await cluster.restore(directory + "/newest")
     try await expectKeys(in: cluster)
+    try await expectLive(cluster)
   }
 
   /// Checks that the cluster has exactly the keys and values of the release's data.

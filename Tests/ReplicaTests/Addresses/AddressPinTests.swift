@@ -70,7 +70,7 @@ struct AddressPinTests {
   mutating func outage() {
     change(.pin)
     #expect(line?.pin == .pinned && line?.mayFail == 0)
-    #expect(line?.condition?.problem.hasSuffix("does not fail over") == true)
+    #expect(line?.condition.problem.hasSuffix("does not fail over") == true)
     for node in 1...3 { cluster.kill(node) }
     for node in others { cluster.start(node) }
     expectHolders([holder], for: 7)
@@ -78,7 +78,7 @@ struct AddressPinTests {
     #expect(line?.pin == .unpinning)
     cluster.start(holder)
     expectHolders([holder], for: 3)
-    #expect(line?.pin == nil && line?.condition?.state == .serving)
+    #expect(line?.pin == nil && line?.condition.state == .serving)
     cluster.replicas.isolate(holder)
     cluster.advance(.seconds(4))
     #expect(holders.count == 1 && holders != [holder] && cluster.conflicts.isEmpty)
@@ -91,7 +91,7 @@ struct AddressPinTests {
     cluster.reportHealth(holder, [address])
     cluster.change(.drain(holderID, true))
     expectHolders([holder], for: 3)
-    #expect(line?.condition?.state == .down)
+    #expect(line?.condition.state == .down)
     let moved = MemberEndpoints(id: holderID, peerAddress: "new:1", clientAddress: "new:2")
     for request in [MembershipChange.remove(holderID), .move([moved])] {
       let tag = cluster.replicas.call(others[0], .changeMembership(request))

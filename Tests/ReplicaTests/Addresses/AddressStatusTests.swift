@@ -11,10 +11,10 @@ import Testing
 struct AddressStatusTests {
   private var service = ServiceAddressTestCluster.service(101)
 
-  @Test("every node reports the same condition", arguments: [FeatureLevel(4), .newest])
-  mutating func sameCondition(level: FeatureLevel) {
+  @Test("every node reports the same condition")
+  mutating func sameCondition() {
     service.options.group = [ServiceAddressTestCluster.address(102)]
-    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: level)
+    var cluster = ServiceAddressTestCluster(seed: 1, [service])
     cluster.health[3] = ServiceHealth(.unknown, "probing")
     cluster.advance(.seconds(2))
     for node in 1...3 {
@@ -32,10 +32,9 @@ struct AddressStatusTests {
   }
 
   @Test(
-    "a follower's cluster status has the leader's addresses from level 6",
-    arguments: [FeatureLevel(5), .nodeConditions])
-  func summaries(level: FeatureLevel) throws {
-    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: level)
+    "a follower's cluster status has the leader's addresses")
+  func summaries() throws {
+    var cluster = ServiceAddressTestCluster(seed: 1, [service])
     cluster.advance(.seconds(2))
     let statuses = try (1...3).map { node in
       let tag = cluster.replicas.call(node, .clusterStatus)
@@ -43,13 +42,13 @@ struct AddressStatusTests {
       return try #require({ if case .status(let status)? = body { status } else { nil } }())
     }
     let known = statuses.compactMap(\.addresses)
-    #expect(known.count == (level == .nodeConditions ? 3 : 1))
+    #expect(known.count == 3)
     #expect(known.allSatisfy { $0.map(\.state) == [.serving] && $0[0].hasStandby })
   }
 
   @Test("by itself, a node knows only whether it holds an address")
   func localOverview() {
-    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: .newest)
+    var cluster = ServiceAddressTestCluster(seed: 1, [service])
     cluster.advance(.seconds(2))
     for node in 1...3 {
       let states = cluster.replicas[node].replica.localServiceOverview.summaries.map(\.state)
@@ -58,12 +57,11 @@ struct AddressStatusTests {
   }
 
   @Test(
-    "a unit is taken over although a member serves no addresses",
-    arguments: [FeatureLevel(4), .newest])
-  mutating func witness(level: FeatureLevel) {
+    "a unit is taken over although a member serves no addresses")
+  mutating func witness() {
     service.options.unit = ManagedSystemdUnit("db.service", stopSeconds: 3)
     var cluster = ServiceAddressTestCluster(
-      seed: 1, [service], level: level, withoutAddresses: NodeID(3))
+      seed: 1, [service], withoutAddresses: NodeID(3))
     cluster.health[2] = ServiceHealth(.failing, "2 processes left")
     cluster.health[2]?.blocksTakeover = true
     cluster.advance(.seconds(4))
@@ -75,11 +73,10 @@ struct AddressStatusTests {
   }
 
   @Test(
-    "the downtime after a leader's failure is logged from level 5",
-    arguments: [FeatureLevel(4), .newest])
-  mutating func downtime(level: FeatureLevel) throws {
+    "the downtime after a leader's failure is logged")
+  mutating func downtime() throws {
     service.policy = .leader
-    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: level)
+    var cluster = ServiceAddressTestCluster(seed: 1, [service])
     cluster.advance(.seconds(2))
     let (old, address, start) = (
       try #require(cluster.replicas.leader), service.address, cluster.replicas.now
@@ -93,7 +90,6 @@ struct AddressStatusTests {
     #expect(replica.moves(of: address) == moves + 1)
     let logged = replica.store.services.entries[address]?.hold?.downtime
     let vip = replica.store.addresses.entries.last?.downtime
-    guard level == .newest else { return #expect(logged == nil && vip == nil) }
     #expect(abs(Int(try #require(logged).milliseconds) - Int(outage.milliseconds)) < 100)
     #expect(try #require(vip) < outage)
   }
@@ -109,8 +105,8 @@ struct AddressStatusTests {
     replicas.advance(.seconds(1))
     #expect(replicas[leader].replica.holdsAddress && !replicas[leader].replica.isServingVIP)
     #expect(
-      replicas[leader].replica.ownStatus.remarks.first == ReleasedRemarks.vipBlockedPrefix
-        + ": no subnet")
+      replicas[leader].replica.ownStatus.remarks.first
+        == "holds the VIP, but cannot serve clients on it: no subnet")
     replicas.step(followers[1], .addressProblem(nil))
     replicas.advance(.seconds(1))
     #expect(replicas[followers[1]].replica.isServingVIP && !replicas[leader].replica.holdsAddress)

@@ -16,11 +16,10 @@ struct OutageHistoryTests {
   }
 
   @Test(
-    "a loss of quorum is logged from level 6, whoever leads and holds afterwards",
-    arguments: zip(
-      [FeatureLevel(5), .newest, .newest, .newest, .newest], [1, 1, 2, 4, 5] as [UInt64]))
-  func quorumLoss(level: FeatureLevel, seed: UInt64) throws {
-    var cluster = ServiceAddressTestCluster(seed: seed, [service], level: level)
+    "a loss of quorum is logged, whoever leads and holds afterwards",
+    arguments: [1, 2, 4, 5] as [UInt64])
+  func quorumLoss(seed: UInt64) throws {
+    var cluster = ServiceAddressTestCluster(seed: seed, [service])
     cluster.advance(.seconds(6))
     let survivor = Int(seed % 3) + 1
     let others = (1...3).filter { $0 != survivor }
@@ -36,7 +35,6 @@ struct OutageHistoryTests {
     cluster.advance(.seconds(1))
     let store = cluster.replicas[survivor].replica.store
     let entry = try #require(store.services.entries[service.address])
-    guard level == .newest else { return #expect(entry.hold?.downtime ?? .zero < .seconds(5)) }
     #expect(entry.past.count == 1)
     let downtime = try #require(entry.hold?.downtime)
     #expect(downtime > .seconds(5) && downtime < .seconds(13))
@@ -59,7 +57,7 @@ struct OutageHistoryTests {
 
   @Test("a node that was cut off for long does not count that time, even if it wins")
   func cutOffWinner() throws {
-    var cluster = ServiceAddressTestCluster(seed: 1, [service], level: .newest)
+    var cluster = ServiceAddressTestCluster(seed: 1, [service])
     cluster.advance(.seconds(2))
     let old = try #require(cluster.replicas.leader)
     let away = try #require((1...3).first { $0 != old && cluster.holders(service.address) != [$0] })
@@ -73,9 +71,9 @@ struct OutageHistoryTests {
     #expect(store.services.entries[service.address]?.hold?.downtime ?? .zero < .seconds(5))
   }
 
-  @Test("idle time before a move of the VIP is no gap", arguments: [FeatureLevel(5), .newest])
-  func idleMove(level: FeatureLevel) throws {
-    var cluster = ServiceAddressTestCluster(seed: 1, [], level: level)
+  @Test("idle time before a move of the VIP is no gap")
+  func idleMove() throws {
+    var cluster = ServiceAddressTestCluster(seed: 1, [])
     cluster.advance(.seconds(4))
     let old = try #require(cluster.replicas.leader)
     _ = cluster.replicas.call(old, .transferLeadership(to: nil))
@@ -83,7 +81,6 @@ struct OutageHistoryTests {
     let claims = cluster.replicas[old].replica.store.addresses.entries.suffix(2)
     let released = try #require(claims.first?.releasedAt)
     let gap = try #require(claims.last?.heldAt).milliseconds - released.milliseconds
-    // What is logged below level 6 is frozen.
-    #expect(level == .newest ? gap < 500 : gap > 3500)
+    #expect(gap < 500)
   }
 }

@@ -39,18 +39,12 @@ struct ServiceAddressTestCluster {
   private var pendingActions: [PendingGuardAction] = []
 
   init(
-    seed: UInt64, _ services: [ServiceAddress], level: FeatureLevel? = nil,
+    seed: UInt64, _ services: [ServiceAddress], level: FeatureLevel = .newest,
     withoutAddresses: NodeID? = nil
   ) {
-    replicas = ReplicaTestCluster { $0.servesAddresses = $0.id != withoutAddresses }
+    replicas = ReplicaTestCluster(level: level) { $0.servesAddresses = $0.id != withoutAddresses }
     random = SeededRandom(seed: seed)
-    let leader = replicas.elect()
-    for number in 1...3 {
-      for peer in 1...3 where peer != number {
-        replicas.step(number, .peerLevel(NodeID(UInt64(peer)), .newest))
-      }
-    }
-    _ = replicas.call(leader, .raiseLevel(to: level))
+    _ = replicas.elect()
     for service in services { change(.define(service)) }
   }
 
@@ -225,8 +219,5 @@ struct ServiceAddressTestCluster {
     // Addresses left by the previous guard are removed before any new claim.
     leases[node] = leases[node]?.filter(\.value.isPinned)
     replicas.start(node) { $0.servesAddresses = true }
-    for peer in 1...3 where peer != node {
-      replicas.step(node, .peerLevel(NodeID(UInt64(peer)), .newest))
-    }
   }
 }

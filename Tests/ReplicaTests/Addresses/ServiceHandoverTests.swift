@@ -19,10 +19,10 @@ struct ServiceHandoverTests {
     let addresses: [IPAddress]
 
     init(
-      leads: Bool, count: UInt8 = 1, level: FeatureLevel? = nil,
+      leads: Bool, count: UInt8 = 1,
       configure: (inout ServiceAddress) -> Void = { _ in }
     ) throws {
-      cluster = Cluster(seed: 1, [], level: level)
+      cluster = Cluster(seed: 1, [])
       let leader = try #require(cluster.replicas.leader)
       let holder = leads ? leader : leader % 3 + 1
       (self.holder, addresses) = (holder, (1...count).map(Cluster.address))
@@ -63,9 +63,9 @@ struct ServiceHandoverTests {
 
   @Test(
     "a stopping holder hands over first, which counts as no failure",
-    arguments: [false, true], [FeatureLevel(4), .newest])
-  func stop(leads: Bool, level: FeatureLevel) throws {
-    var scenario = try Scenario(leads: leads, count: 30, level: level)
+    arguments: [false, true])
+  func stop(leads: Bool) throws {
+    var scenario = try Scenario(leads: leads, count: 30)
     scenario.cluster.replicas.step(scenario.holder, .stop)
     scenario.expectPromptMove()
     let replicas = scenario.cluster.replicas

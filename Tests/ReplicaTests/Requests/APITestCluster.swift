@@ -33,13 +33,7 @@ final class APITestCluster: TimeAndRandomSource {
     let followers: [Int]
     (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     (follower, other) = (followers[0], followers[1])
-    for number in 1...3 {
-      ports.append(APITestNode(number, of: self))
-      for peer in 1...3 where peer != number {
-        replicas.step(number, .peerLevel(NodeID(UInt64(peer)), .newest))
-      }
-    }
-    _ = replicas.call(leader, .raiseLevel(to: nil))
+    for number in 1...3 { ports.append(APITestNode(number, of: self)) }
     advance(.milliseconds(60))
     let record = PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: [1])
     apply(

@@ -18,7 +18,6 @@ final class ForwardedWriteTests {
 
   init() {
     (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: .newest)
   }
 
   private func id(_ number: Int) -> NodeID { NodeID(UInt64(number)) }

@@ -22,18 +22,6 @@ struct FrozenLeaderTests {
     return body
   }
 
-  @Test("below level 5, a write ends with an unknown outcome, and is not sent again")
-  func write() {
-    var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: FeatureLevel(4))
-    replicas.isolate(leader)
-    let tag = replicas.call(followers[0], .put("a", "1"), timeout: 30_000)
-    replicas.advance(.seconds(3))
-    let error = replicas.error(followers[0], tag)
-    #expect(error?.code == .connectionLost && error?.outcome == .unknown)
-    #expect(error?.retryable == false && replicas.stored(followers[0], "a") == nil)
-  }
-
   @Test("a write goes to the new leader, with its caller")
   func trackedWrite() throws {
     let body = try #require(response(to: .write(Command(.put("a")).encoded()[...])))

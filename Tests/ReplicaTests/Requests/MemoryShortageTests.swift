@@ -26,7 +26,6 @@ struct MemoryShortageTests {
     (replicas, leader, _) = ReplicaTestCluster.withLeader {
       $0.history = HistoryRetentionLimit(age: age)
     }
-    replicas.raiseLevel(to: .newest)
     guard !users.isEmpty else { return }
     let record = PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: [1])
     let changes: [AuthChange] = users.flatMap {

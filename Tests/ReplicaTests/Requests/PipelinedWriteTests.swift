@@ -56,7 +56,6 @@ final class PipelinedWriteTests {
 
   @Test("the writes are in flight together", arguments: [true, false])
   func batch(atLeader: Bool) {
-    replicas.raiseLevel(to: .newest)
     let node = atLeader ? leader : followers[0]
     let before = replicas[leader].replica.core.log.last.index
     for _ in 0..<5 { send(at: node) }
@@ -65,9 +64,8 @@ final class PipelinedWriteTests {
     expectAllInOrder(at: node)
   }
 
-  @Test("a leader move fails and reorders none", arguments: 0..<3, [false, true])
-  func leaderMove(origin: Int, isTracked: Bool) {
-    if isTracked { replicas.raiseLevel(to: .newest) }
+  @Test("a leader move fails and reorders none", arguments: 0..<3)
+  func leaderMove(origin: Int) {
     let node = ([leader] + followers)[origin]
     for round in 0..<40 {
       if round == 3 {
@@ -82,7 +80,6 @@ final class PipelinedWriteTests {
 
   @Test("a leader's crash fails and reorders none", arguments: [0, 1])
   func leaderCrash(origin: Int) {
-    replicas.raiseLevel(to: .newest)
     replicas.kill(leader)
     for _ in 0..<3 { send(at: followers[origin]) }
     let loss = PeerDisconnect(direction: .incoming, reset: true, unsent: [])
@@ -96,7 +93,6 @@ final class PipelinedWriteTests {
 
   @Test("a lost write is not resent after a later one was applied")
   func overtaken() {
-    replicas.raiseLevel(to: .newest)
     send(at: followers[0])
     replicas.loseInFlight()
     send(at: followers[0])
@@ -107,7 +103,6 @@ final class PipelinedWriteTests {
 
   @Test("a read-only transaction sees the write before it, and not the one after it")
   func readOnlyTransaction() {
-    replicas.raiseLevel(to: .newest)
     let read = Transaction(
       compare: [], success: [.range(RangeQuery(range: .key(Bytes("k".utf8))))], failure: [])
     send(at: leader)
@@ -119,7 +114,6 @@ final class PipelinedWriteTests {
 
   @Test("a write that times out while it waits says so, and holds up no later one")
   func timeout() {
-    replicas.raiseLevel(to: ForwardedWriteID.level)
     let read = Transaction(compare: [], success: [], failure: [])
     replicas.isolate(followers[0])
     send(at: followers[0], .write(Command(.transaction(read)).encoded()[...]), timeout: 80)
@@ -136,7 +130,6 @@ final class PipelinedWriteTests {
   @Test("lost frames and leader moves never reorder successful writes", arguments: 1...6)
   func randomFaults(seed: Int) {
     var random = SeededRandom(seed: UInt64(seed))
-    if seed % 4 != 0 { replicas.raiseLevel(to: .newest) }
     let node = 1 + Int(random.below(3))
     for _ in 0..<100 {
       if random.chance(1, in: 15) {

@@ -27,10 +27,9 @@ struct PlannedChangeTests {
     return calls
   }
 
-  @Test("a transfer neither fails a request nor makes it wait", arguments: [1, 4, 5] as [UInt8])
-  func transfer(level: UInt8) {
+  @Test("a transfer neither fails a request nor makes it wait")
+  func transfer() {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: FeatureLevel(level))
     let before = replicas[leader].replica.store.revision.number
     _ = replicas.send(leader, .transferLeadership(to: NodeID(UInt64(followers[0]))))
     let calls = load(&replicas, at: [1, 2, 3])
@@ -41,13 +40,12 @@ struct PlannedChangeTests {
     let hasIDs = replicas[leader].storage.entries.contains {
       if case .command(let bytes) = $0.payload { Command.isForwarded(bytes) } else { false }
     }
-    #expect(hasIDs == (level == 5))
+    #expect(hasIDs)
   }
 
-  @Test("a removed member reports every outcome", arguments: [4, 5] as [UInt8], [false, true])
-  func removal(level: UInt8, isLeader: Bool) throws {
+  @Test("a removed member reports every outcome", arguments: [false, true])
+  func removal(isLeader: Bool) throws {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: FeatureLevel(level))
     let before = replicas[leader].replica.store.revision.number
     let number = isLeader ? leader : followers[0]
     let removal = replicas.send(number, .changeMembership(.remove(NodeID(UInt64(number)))))
@@ -63,7 +61,7 @@ struct PlannedChangeTests {
     #expect(successor.peers?.members.count == 2)
   }
 
-  @Test("a write that arrives together with the leader's disconnect is retried at any level")
+  @Test("a write that arrives together with the leader's disconnect is retried")
   func sameIteration() {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     replicas.kill(leader)

@@ -16,7 +16,6 @@ struct RetryWithoutSpaceTests {
 
   init() {
     (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    replicas.raiseLevel(to: .newest)
   }
 
   private func put(_ name: String?, fingerprint: UInt64 = 1, stamp: SessionSequence? = nil)

@@ -35,19 +35,11 @@ extension ReplicaTestCluster {
     return String(decoding: item.value, as: UTF8.self)
   }
 
-  /// Raises the feature level, and waits until every node has applied it.
-  mutating func raiseLevel(to level: FeatureLevel) {
-    let leader = elect()
-    for peer in 1...3 where peer != leader { step(leader, .peerLevel(NodeID(UInt64(peer)), level)) }
-    _ = call(leader, .raiseLevel(to: level))
-    advance(.milliseconds(100))
-  }
-
   /// A cluster with an elected leader and two followers.
   static func withLeader(
-    _ change: (inout ReplicaSettings) -> Void = { _ in }
+    level: FeatureLevel = .newest, _ change: (inout ReplicaSettings) -> Void = { _ in }
   ) -> (ReplicaTestCluster, leader: Int, followers: [Int]) {
-    var replicas = ReplicaTestCluster(change)
+    var replicas = ReplicaTestCluster(level: level, change)
     let leader = replicas.elect()
     replicas.advance(.milliseconds(100))
     return (replicas, leader, [1, 2, 3].filter { $0 != leader })

@@ -22,7 +22,12 @@ struct FakeStorage {
 
   var last: LogPosition { entries.last?.position ?? base }
 
-  init(genesis: Entry) { entries = [genesis] }
+  init(genesis: Entry, level: FeatureLevel = .newest) {
+    let raise = Entry(
+      position: LogPosition(term: .zero, index: LogIndex(2)), logTime: .zero, payload: .level(level)
+    )
+    entries = [genesis, raise]
+  }
 
   mutating func submit(_ jobs: [StorageJob]) { waiting += jobs }
 

@@ -86,9 +86,9 @@ struct ReplicaTestCluster {
   var holdsSnapshots = false
   var failsLogReads = false
 
-  init(_ change: (inout ReplicaSettings) -> Void = { _ in }) {
+  init(level: FeatureLevel = .newest, _ change: (inout ReplicaSettings) -> Void = { _ in }) {
     for number in 1...3 as ClosedRange<UInt64> {
-      let storage = FakeStorage(genesis: Self.genesis)
+      let storage = FakeStorage(genesis: Self.genesis, level: level)
       let settings = Self.settings(number, change)
       nodes.append(
         Node(

@@ -62,14 +62,6 @@ final class InMemoryCluster {
     return InMemoryGRPCClient(channel)
   }
 
-  /// Does what the handshakes of real nodes do, so that the cluster can leave feature level 1.
-  func announceLevels() throws {
-    for node in nodes {
-      for peer in nodes where peer !== node { node.offer(.peerLevel(peer.id, .newest)) }
-    }
-    try runUntilIdle()
-  }
-
   /// Sends the requests concurrently, one per connection, and requires status 200 for each.
   func send(_ requests: ArraySlice<ByteBuffer>) throws {
     for (channel, request) in zip(connections, requests) {

@@ -37,7 +37,7 @@ final class InMemoryNode {
     try WriteAheadLog.format(
       files,
       DiskIdentity(cluster: cluster, node: member.id, incarnation: member.incarnation),
-      genesis: genesis, options)
+      genesis: genesis, level: .newest, options)
     guard
       case .opened(let log, let recovery) = try WriteAheadLog.open(
         files, options, renewal: member.incarnation)

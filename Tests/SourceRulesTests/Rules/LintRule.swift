@@ -10,6 +10,7 @@ struct LintRule: Sendable {
 
   static let all: [LintRule] =
     SizeRules.all + BannedTokenRules.all + DeterminismRules.all + ImportRules.all + NameRules.all
+    + LevelRules.all
 
   /// Returns all violations without an exemption, formatted as `file:line: rule: note`.
   static func violations(in files: [SourceFile], of rules: [LintRule] = all) -> [String] {

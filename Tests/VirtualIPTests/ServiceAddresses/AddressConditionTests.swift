@@ -26,11 +26,8 @@ struct AddressConditionTests {
       var leader = leader
       change(&leader)
       leader.run(seconds: 1)
-      let forwarded = leader.overview.belowLevel5.withConditions(SchedulerHarness.times)
-      for condition in [leader.condition, forwarded.lines[0].condition] {
-        #expect(condition?.state == .serving && condition?.standbys == [], "\(cause)")
-        #expect(condition?.problem.hasPrefix("has no standby") == true, "\(cause)")
-      }
+      #expect(leader.condition.state == .serving && leader.condition.standbys == [], "\(cause)")
+      #expect(leader.condition.problem.hasPrefix("has no standby"), "\(cause)")
       #expect(leader.condition.problem.contains(cause) && leader.overview.lines[0].mayFail == 0)
     }
   }

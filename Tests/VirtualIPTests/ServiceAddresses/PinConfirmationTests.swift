@@ -37,10 +37,9 @@ struct PinConfirmationTests {
   }
 
   @Test(
-    "a blocked holder gets one new assignment when a rejected pin is gone", arguments: [5, 6],
-    [1, 2])
-  func rival(level: UInt8, run: UInt64) {
-    var harness = SchedulerHarness(level: level)
+    "a blocked holder gets one new assignment when a rejected pin is gone", arguments: [1, 2])
+  func rival(run: UInt64) {
+    var harness = SchedulerHarness()
     let address = harness.entries[0].service.address
     harness.entries[0].hold = AddressAssignment(
       number: 5, node: NodeID(1), life: run, linger: .zero, since: .zero, reason: .free)
@@ -56,7 +55,7 @@ struct PinConfirmationTests {
     #expect(assignment(whileNode2Reports: .present(.init(number: 3, isForced: true))) == 5)
     #expect(assignment(whileNode2Reports: .unknown) == 5)
     let renewed = assignment(whileNode2Reports: .absent)
-    #expect((renewed != 5) == (level == 6))
+    #expect(renewed != 5)
     #expect(assignment(whileNode2Reports: .absent) == renewed && harness.holder == 1)
   }
 

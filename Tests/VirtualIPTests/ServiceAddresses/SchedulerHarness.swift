@@ -25,21 +25,21 @@ struct SchedulerHarness {
   private(set) var now = Instant(nanoseconds: 60_000_000_000)
   private var index = LogIndex(10)
 
-  init(level: UInt8 = 5, count: UInt8 = 1, _ change: (inout ServiceAddress) -> Void = { _ in }) {
+  init(count: UInt8 = 1, _ change: (inout ServiceAddress) -> Void = { _ in }) {
     entries = (1...count).compactMap { IPAddress(bytes: [10, 0, 0, $0]) }.map {
       var service = ServiceAddress($0, name: "web", policy: .spread)
       change(&service)
       return ServiceAddressEntry(service)
     }
     for node in cluster.members { health[node.number] = ServiceHealth(.healthy) }
-    (cluster.level, cluster.spareVoters) = (FeatureLevel(level), 1)
+    cluster.spareVoters = 1
     scheduler.becomeLeader(Term(1), at: now)
     commit()
   }
 
   var holder: UInt64? { entries[0].hold?.node.number }
   var overview: ServiceAddressOverview { scheduler.overview(entries, cluster, at: now) }
-  var condition: ServiceAddressCondition { overview.lines[0].condition ?? .init(.unknown) }
+  var condition: ServiceAddressCondition { overview.lines[0].condition }
 
   mutating func commit() {
     index = index.next
@@ -62,12 +62,9 @@ struct SchedulerHarness {
 
   mutating func report(from node: NodeID) {
     guard let found = health[node.number] else { return }
-    let isLevel5 = cluster.level >= .addressConditions
     var report = AddressCandidateReport(life: 1, linger: Self.times.sublease)
-    report.appliedIndex = isLevel5 ? index : nil
-    for entry in entries {
-      report.health[entry.service.address] = isLevel5 ? found : found.belowLevel5
-    }
+    report.appliedIndex = index
+    for entry in entries { report.health[entry.service.address] = found }
     report.released = entries.compactMap(\.hold).filter { $0.node == node && $0.isRecalled }.map(
       \.number)
     editReport(node.number, &report)

@@ -25,11 +25,10 @@ struct ServiceAddressHolderTests {
     holder.handle(event, to: entry.service.address, at: now)
   }
 
-  private mutating func report(level: UInt8 = 5, leader: UInt8 = 5) -> ServiceHealth? {
+  private mutating func report() -> ServiceHealth? {
     holder.reportSoon(at: now)
     defer { holder.handleResponse([7], at: now) }
-    return holder.takeDueReport(
-      level: FeatureLevel(level), leaderLevel: FeatureLevel(leader), applied: .zero, at: now)?
+    return holder.takeDueReport(applied: .zero, at: now)?
       .health.values.first
   }
 
@@ -45,23 +44,6 @@ struct ServiceAddressHolderTests {
     #expect(!holder.isServing(entry.service.address))
     send(.refused(7))
     #expect(report()?.state == .failing)
-  }
-
-  @Test("below level 5 it sends nothing new, and an older leader does not evict it")
-  mutating func level4() {
-    send(.health(ServiceHealth(.unknown, "starting")))
-    #expect(report(level: 4) == nil)
-    #expect(report(level: 4, leader: 4) == ServiceHealth(.healthy, "starting"))
-    send(.health(SchedulerHarness.survivors))
-    let sent = report(level: 4)
-    #expect(sent?.state == .unable && sent?.blocksTakeover == false)
-  }
-
-  @Test("it tells an older leader that vipguard has exited")
-  mutating func guardExits() {
-    send(.claimed(7))
-    send(.guardGone)
-    #expect(report(level: 4, leader: 4) == ServiceHealth(.unable, "vipguard has exited"))
   }
 
   @Test("a new leader's first renewals do not prove that a unit has no successor")

@@ -8,17 +8,17 @@ import Testing
 
 @Suite("Taking over a managed unit")
 struct UnitTakeoverTests {
-  private func makeLeader(_ level: UInt8, nodes: [UInt64] = [1, 2]) -> SchedulerHarness {
-    SchedulerHarness(level: level) {
+  private func makeLeader(nodes: [UInt64] = [1, 2]) -> SchedulerHarness {
+    SchedulerHarness {
       ($0.options.unit, $0.nodes) = (SchedulerHarness.unit, nodes.map { NodeID($0) })
     }
   }
 
   @Test(
-    "the first takeover waits for every live node, listed or not", arguments: [4, 5] as [UInt8],
-    [SchedulerHarness.survivors, ServiceHealth(.unknown, "no guard")])
-  func unconfirmed(level: UInt8, health: ServiceHealth) {
-    var leader = makeLeader(level)
+    "the first takeover waits for every live node, listed or not",
+    arguments: [SchedulerHarness.survivors, ServiceHealth(.unknown, "no guard")])
+  func unconfirmed(health: ServiceHealth) {
+    var leader = makeLeader()
     leader.health[3] = health
     leader.run(seconds: 20)
     #expect(leader.holder == nil && leader.condition.problem.contains("node 3"))
@@ -27,36 +27,23 @@ struct UnitTakeoverTests {
     #expect(leader.holder == 1)
   }
 
-  @Test("silence confirms nothing, until the node is left out", arguments: [4, 5] as [UInt8])
-  func silent(level: UInt8) {
-    var leader = makeLeader(level, nodes: [])
+  @Test("silence confirms nothing, until the node is left out")
+  func silent() {
+    var leader = makeLeader(nodes: [])
     leader.powerOff(2)
     #expect(leader.condition.problem.contains("node 2"))
     leader.run(seconds: 20)
     #expect(leader.holder == nil && leader.condition.problem.contains("--nodes"))
-    let forwarded = leader.overview.belowLevel5.withConditions(SchedulerHarness.times)
-    #expect(forwarded.lines[0].condition?.problem.contains("waiting for node 2") == true)
     leader.entries[0].service.nodes = [NodeID(1), NodeID(3)]
     leader.commit()
     leader.run(seconds: 1)
     #expect(leader.holder == 1)
   }
 
-  @Test("below level 5, a node that never reports is awaited until it has the unit's definition")
-  func lagging() {
-    var leader = makeLeader(4, nodes: [])
-    (leader.health[2], leader.cluster.replicated[NodeID(2)]) = (nil, .zero)
-    leader.run(seconds: 20)
-    #expect(leader.holder == nil && leader.condition.problem.contains("node 2"))
-    leader.cluster.replicated[NodeID(2)] = LogIndex(11)
-    leader.run(seconds: 3)
-    #expect(leader.holder == 1)
-  }
-
   @Test(
-    "survivors block a failover, also across their node's restart", arguments: [4, 5] as [UInt8])
-  func survivors(level: UInt8) {
-    var leader = makeLeader(level)
+    "survivors block a failover, also across their node's restart")
+  func survivors() {
+    var leader = makeLeader()
     leader.run(seconds: 2)
     leader.health[3] = SchedulerHarness.survivors
     leader.entries[0].wish = NodeID(2)
@@ -75,9 +62,9 @@ struct UnitTakeoverTests {
     #expect(leader.holder == 2)
   }
 
-  @Test("a failover waits for the old holder's unit to stop", arguments: [4, 5] as [UInt8])
-  func stopTimeout(level: UInt8) {
-    var leader = makeLeader(level)
+  @Test("a failover waits for the old holder's unit to stop")
+  func stopTimeout() {
+    var leader = makeLeader()
     leader.run(seconds: 2)
     leader.powerOff(1)
     // The lease lasts 1.8 s, and the unit may then take 3 s to stop.
@@ -87,9 +74,9 @@ struct UnitTakeoverTests {
     #expect(leader.holder == 2)
   }
 
-  @Test("an unknown standby does not block a later failover", arguments: [4, 5] as [UInt8])
-  func unknownStandby(level: UInt8) {
-    var leader = makeLeader(level, nodes: [])
+  @Test("an unknown standby does not block a later failover")
+  func unknownStandby() {
+    var leader = makeLeader(nodes: [])
     leader.run(seconds: 2)
     leader.health[2] = ServiceHealth(.unknown, "no guard")
     leader.powerOff(1)
@@ -99,7 +86,7 @@ struct UnitTakeoverTests {
 
   @Test("a new leader waits for the nodes that it has not heard from, but not for ever")
   func newLeader() {
-    var leader = makeLeader(5)
+    var leader = makeLeader()
     leader.run(seconds: 1)
     leader.scheduler.becomeLeader(Term(2), at: leader.now)
     (leader.health[3], leader.entries[0].wish) = (nil, NodeID(2))
@@ -111,7 +98,7 @@ struct UnitTakeoverTests {
 
   @Test("a report on an earlier definition confirms nothing", arguments: [true, false])
   func redefined(isRemovedFirst: Bool) {
-    var leader = isRemovedFirst ? makeLeader(5) : SchedulerHarness()
+    var leader = isRemovedFirst ? makeLeader() : SchedulerHarness()
     leader.run(seconds: 3)
     if isRemovedFirst { leader.entries = [ServiceAddressEntry(leader.entries[0].service)] }
     leader.entries[0].service.options.unit = SchedulerHarness.unit

@@ -31,7 +31,7 @@ package final class ClusterProcesses: Sendable {
     _ ids: [NodeID], on network: any FaultInjectingNetwork, in directory: String,
     _ programs: ExecutablePaths,
     virtualAddress: Endpoint?, fakesClock: Bool = false,
-    security: FaultTestOptions.SecurityMode = .off
+    security: FaultTestOptions.SecurityMode = .off, level: FeatureLevel = .newest
   ) throws(HarnessError) {
     self.ids = ids
     self.network = network
@@ -51,9 +51,7 @@ package final class ClusterProcesses: Sendable {
       spec.commandPrefix = network.commandPrefix(id)
       return spec
     }
-    // Bootstrap at feature level 1, because the older release in a mixed-version test may not
-    // support a higher level.
-    try launcher.bootstrap(ids.map { Int($0.number) }, level: .first)
+    try launcher.bootstrap(ids.map { Int($0.number) }, level: level)
     let hosts = Set(
       ids.map { network.clientAddress($0).host } + [virtualAddress?.host].compactMap(\.self))
     self.security =

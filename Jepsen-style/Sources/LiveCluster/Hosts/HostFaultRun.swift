@@ -16,7 +16,6 @@ package struct HostFaultRun {
 
   private let cluster: SharedHostCluster
   private let emit: (String) -> Void
-  private let hasProbes: Bool
   private var outcomes: [Outcome] = []
   private var violations = 0
   private var observer: HostObserver { cluster.observer }
@@ -43,18 +42,17 @@ package struct HostFaultRun {
       ? try NamespaceDeployment(NamespaceTestCluster(plan, in: directory, programs, level: level))
       : SystemdDeployment(plan: plan, machines: machines)
     cluster = try await SharedHostCluster(deployment, in: directory, kvctl: programs.path("kvctl"))
-    (self.emit, hasProbes) = (emit, level ?? .max >= 6)
+    self.emit = emit
   }
 
   /// Returns whether every property held. If so, the run's directory is removed.
   package mutating func run(faults: Int, of kinds: [InterferenceKind], seed: UInt64) async throws
     -> Bool
   {
-    let kinds = kinds.filter {
-      $0.targets.contains(where: observer.state.addresses.contains)
-        && (hasProbes || !$0.needsProbes)
+    let kinds = kinds.filter { $0.targets.contains(where: observer.state.addresses.contains) }
+    guard !kinds.isEmpty else {
+      throw HarnessError("these faults concern no address of this deployment")
     }
-    guard !kinds.isEmpty else { throw HarnessError("these faults need a higher feature level") }
     try await cluster.defineAddresses()
     var isHealed = try await waitForHealing()
     try report("setup")

@@ -19,8 +19,7 @@ struct NamespaceDeployment: HostDeployment {
   /// A unit needs systemd, and a balancer needs the fence.
   var addresses: [TestAddress] {
     guard !lab.plan.isNegativeControl else { return [.vip, .plain, .groupMember] }
-    let hasLevel5 = lab.level >= .addressConditions
-    return TestAddress.allCases.filter { $0 != .unit && (hasLevel5 || !$0.needsLevel5) }
+    return TestAddress.allCases.filter { $0 != .unit }
   }
 
   func createNetwork() throws { try lab.create() }

@@ -22,7 +22,6 @@ enum TestAddress: String, CaseIterable, Sendable {
   var primary: TestAddress { [.groupMember: .plain, .siteSource: .site][self] ?? self }
   var isIPv6: Bool { self == .groupMember || self == .directIPv6 }
   var isDirect: Bool { self == .directIPv4 || self == .directIPv6 }
-  var needsLevel5: Bool { primary == .site || isDirect }
 
   /// The address counts as reachable only if all of these respond.
   var listeners: [Listener] {

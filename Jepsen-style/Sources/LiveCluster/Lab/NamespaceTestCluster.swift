@@ -15,10 +15,10 @@ package struct NamespaceTestCluster: Sendable {
   /// Whether the nodes serve clients with TLS on the private network, where status stays available
   /// during faults of the public interface.
   var hasPrivateAPI = false
-  let level: FeatureLevel
+  private let level: FeatureLevel
 
   /// Describes a test cluster without starting it. `directory` is the absolute path for data, logs
-  /// and PID files. It is deleted when the cluster is torn down. Earlier releases need a lower
+  /// and PID files. It is deleted when the cluster is torn down. The previous release needs a lower
   /// feature `level` than the newest.
   package init(
     _ plan: TestNetworkTopology, in directory: String, _ programs: ExecutablePaths,

@@ -43,7 +43,8 @@ package struct FaultTestRun: Sendable {
     let nodes = try ClusterProcesses(
       ids, on: network, in: home, programs,
       virtualAddress: options.network == .proxy ? virtual : nil,
-      fakesClock: options.skewsClocks, security: options.security)
+      fakesClock: options.skewsClocks, security: options.security,
+      level: options.nemeses.contains(.version) ? .oldestLive : .newest)
     defer { nodes.killAll() }
     let client = nodes.client(
       deadline: .seconds(1),
@@ -53,20 +54,9 @@ package struct FaultTestRun: Sendable {
       try nodes.start(id)
     }
     try await ClusterHealthCheck(nodes, client).waitUntilReady()
-    if options.workload.needsNewestLevel || nodes.security != nil { try await upgrade(client) }
     try await nodes.security?.enable(
       with: nodes.client(deadline: .seconds(20), replyTimeout: .seconds(20)))
     return try await runWorkload(nodes, client, &random)
-  }
-
-  /// Raises the cluster's feature level (the cluster-wide version that enables newer features).
-  /// Retries until all nodes have reported that they support the new level.
-  private func upgrade(_ client: KeyValueClient) async throws {
-    for _ in 0..<50 {
-      if (try? await client.upgrade()) != nil { return }
-      try await Task.sleep(for: .milliseconds(200))
-    }
-    throw HarnessError("the cluster cannot be upgraded")
   }
 
   private func runWorkload(
@@ -79,9 +69,7 @@ package struct FaultTestRun: Sendable {
     let load = WorkloadRunner(options.workload.make(), clientPairs, recording)
     let faultsEnd = UInt64(max(1, options.seconds - options.recovery)) * 1_000_000_000
     let (nemesisRandom, loadRandom) = (random.split(), random.split())
-    // Skip the etcdctl workload in mixed-version tests, because the older kvnode may not serve the
-    // etcd API.
-    let hasEtcd = EtcdctlWorkload.unavailableReason == nil && !options.nemeses.contains(.version)
+    let hasEtcd = EtcdctlWorkload.unavailableReason == nil
     let etcd = hasEtcd ? EtcdctlWorkload(nodes, in: options.directory + "/nodes", stopwatch) : nil
     let etcdRandom = random.split()
     var recoveredFrom: UInt64 = 0

@@ -23,15 +23,6 @@ extension Workload {
 package enum WorkloadKind: String, CaseIterable, Sendable {
   case register, cas, txn, append, counter, watch, lock, lease
 
-  /// Whether the workload needs features that become available only after the cluster's feature
-  /// level (its cluster-wide version) is raised above the first one.
-  var needsNewestLevel: Bool {
-    switch self {
-    case .register, .cas, .txn, .append, .counter, .watch: false
-    case .lock, .lease: true
-    }
-  }
-
   func make() -> any Workload {
     switch self {
     case .register: RegisterWorkload()

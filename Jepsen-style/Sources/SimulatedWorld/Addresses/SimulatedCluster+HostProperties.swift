@@ -43,7 +43,7 @@ extension SimulatedCluster {
     for line in process.replica.serviceOverview?.lines ?? [] {
       let address = line.entry.service.address
       fleet?.reachability.definitions[address] = line.entry.service
-      if line.condition?.state == .serving, let holder = line.entry.hold?.node {
+      if line.condition.state == .serving, let holder = line.entry.hold?.node {
         let host = self.node(holder).nodeIndex
         claims.append(StatusClaim(.serving, address, host: host))
         for balancer in line.balancers {
@@ -52,7 +52,7 @@ extension SimulatedCluster {
           }
         }
       }
-      for standby in line.condition?.standbys ?? [] {
+      for standby in line.condition.standbys {
         claims.append(StatusClaim(.standby, address, host: self.node(standby).nodeIndex))
       }
     }
@@ -62,7 +62,7 @@ extension SimulatedCluster {
   /// Checks that hosts at rest are nearly silent, and that routine work on a unit moves nothing.
   func checkHostsAtRest() throws(SimulationViolation) {
     guard let fleet else { return }
-    if parameters.hasServiceOptions, !parameters.staysAtLevel4, clientRandom.chance(1, in: 3) {
+    if parameters.hasServiceOptions, clientRandom.chance(1, in: 3) {
       return try checkRedefinitionAtRest()
     }
     // A new holder repeats its announcement for some seconds, and a new guard resolves each
@@ -92,16 +92,14 @@ extension SimulatedCluster {
   /// within 10 s, and a standby must then take over.
   /// - Returns: whether the run allows this. The holder's backoff then outlasts other checks.
   func checkSilentFault() throws(SimulationViolation) -> Bool {
-    guard let fleet, parameters.lossPerMille == 0,
-      leader?.process?.replica.state.store.level ?? .first >= .pathProbes
-    else { return false }
+    guard let fleet, parameters.lossPerMille == 0 else { return false }
     // Every path has worked by then.
     try run(until: now + .seconds(5))
     func line(of address: IPAddress) -> ServiceAddressOverview.AddressStatus? {
       leader?.process?.replica.serviceOverview?.lines.first { $0.entry.service.address == address }
     }
     let covered = serviceAddresses.compactMap { line(of: $0.address) }
-      .filter { $0.condition?.standbys.isEmpty == false && $0.condition?.state == .serving }
+      .filter { $0.condition.standbys.isEmpty == false && $0.condition.state == .serving }
     guard let target = covered.shuffled(&clientRandom).first, let holder = target.entry.hold?.node,
       let host = node(holder).host
     else { return false }
@@ -114,7 +112,7 @@ extension SimulatedCluster {
     fleet.nemesis.inject(fault, on: host, for: .seconds(30))
     defer { fleet.nemesis.stop() }
     var hasMoved: Bool { line(of: service.address)?.entry.hold.map { $0.node != holder } ?? false }
-    var isAdmitted: Bool { hasMoved || line(of: service.address)?.condition?.state == .down }
+    var isAdmitted: Bool { hasMoved || line(of: service.address)?.condition.state == .down }
     guard try poll(until: now + .seconds(10), for: { isAdmitted }) else {
       throw SimulationViolation(
         "untrue status: \(service.address) is served 10 s after \(fault) on \(holder)")
@@ -133,10 +131,10 @@ extension SimulatedCluster {
   func checkStandbyTakesOver() throws(SimulationViolation) {
     func coveredLines() -> [ServiceAddressOverview.AddressStatus] {
       let lines = leader?.process?.replica.serviceOverview?.lines ?? []
-      return lines.filter { $0.condition?.standbys.isEmpty == false }
+      return lines.filter { $0.condition.standbys.isEmpty == false }
     }
     let candidates = coveredLines().map(\.entry.service).shuffled(&clientRandom)
-    let balanced = candidates.first { !$0.options.balancers.isEmpty && !parameters.staysAtLevel4 }
+    let balanced = candidates.first { !$0.options.balancers.isEmpty }
     guard let fleet, let target = (balanced ?? candidates.first)?.address else {
       return noteMissingStandby()
     }

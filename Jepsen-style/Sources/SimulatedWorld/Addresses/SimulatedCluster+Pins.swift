@@ -14,7 +14,6 @@ internal import VirtualIP
 // exception for pins.
 extension SimulatedCluster {
   func togglePin(of address: IPAddress) {
-    guard leader?.process?.replica.state.store.level ?? .first >= .addressConditions else { return }
     let isPinned = assignment(of: address)?.pin?.isEnding == false
     change(.pin(address, isPinned ? .unpin : .pin))
     guard !isPinned else { return }
@@ -92,27 +91,9 @@ extension SimulatedCluster {
 
   private func expectEitherPin(of address: IPAddress) throws(SimulationViolation) {
     exempt(.forcedPinSuperseded)
-    let serves = {
-      self.pinState(of: address) == .pinned && self.fleet?.isReachable(address) == true
-    }
     try expect("neither pin of \(address) serves") {
-      serves()
-        || blockedHolder(of: address) != nil && fleet?.holders(of: address) == []
-          && leader?.process?.replica.state.store.level ?? .newest < .repeatedPinProbes
+      pinState(of: address) == .pinned && fleet?.isReachable(address) == true
     }
-    guard let holder = blockedHolder(of: address), !serves() else { return }
-    exempt(.rejectedPinBlocksHolder)
-    crash(holder, .process)
-    try heal([holder])
-    try expect("\(address) does not return after its holder's restart", serves)
-  }
-
-  /// The pinned holder, if status says that its probe has found the address on another host.
-  private func blockedHolder(of address: IPAddress) -> SimulatedNode? {
-    leader?.process?.replica.serviceOverview?.candidates.first {
-      $0.node == assignment(of: address)?.node
-        && $0.health[address]?.remark.hasPrefix("another host") == true
-    }.map { node($0.node) }
   }
 
   /// Whether another host has a pin that is later than the survivor's log. The operator's word that

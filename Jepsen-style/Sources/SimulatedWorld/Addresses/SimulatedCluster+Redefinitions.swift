@@ -105,6 +105,6 @@ extension SimulatedCluster {
     guard let old = definitions.first(where: { $0.address == address }) else { return }
     var new = old
     edit(&new.options)
-    change(parameters.staysAtLevel4 ? .define(new) : .redefine(new, ifVersion: old.version))
+    change(.redefine(new, ifVersion: old.version))
   }
 }

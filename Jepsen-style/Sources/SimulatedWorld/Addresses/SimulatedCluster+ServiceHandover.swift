@@ -14,7 +14,7 @@ extension SimulatedCluster {
   /// released before the process exits, and the connections through a load balancer must survive.
   func checkStopHandsOver() throws(SimulationViolation) {
     let covered = (leader?.process?.replica.serviceOverview?.lines ?? [])
-      .filter { $0.condition?.state == .serving && $0.condition?.standbys.isEmpty == false }
+      .filter { $0.condition.state == .serving && $0.condition.standbys.isEmpty == false }
       .map(\.entry)
     guard let fleet, clientRandom.chance(1, in: 2) else { return }
     guard let holder = (covered.shuffled(&clientRandom).first?.hold?.node).map({ node($0) }) else {
@@ -23,9 +23,7 @@ extension SimulatedCluster {
     let services = covered.filter { $0.hold?.node == holder.id }.map(\.service)
     let addresses = services.map(\.address)
     let connections = ConnectionObserver(on: fleet.segment)
-    if let balanced = services.first(where: { !$0.options.balancers.isEmpty }),
-      !parameters.staysAtLevel4
-    {
+    if let balanced = services.first(where: { !$0.options.balancers.isEmpty }) {
       try open(connections, to: balanced)
       try run(until: now + .seconds(2))
     }

@@ -33,7 +33,7 @@ extension SwarmConfiguration {
     case 0:
       service.options.group = [Self.roamingAddress, Self.address(112, .v4)]
       service.options.unit = ManagedSystemdUnit("web.service", stopSeconds: 2)
-      guard services == 2, !staysAtLevel4 else { return }
+      guard services == 2 else { return }
       service.check?.probe = .tcp(service.address, port: 80)
       service.options.startGrace = .seconds(1)
     case 1:

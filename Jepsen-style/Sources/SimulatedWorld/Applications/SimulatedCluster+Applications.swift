@@ -10,7 +10,6 @@ internal import Replica
 // Simulated applications call the production API services directly, as a protocol handler would.
 extension SimulatedCluster {
   func addApplications() {
-    guard parameters.levels != .first else { return }
     for index in 0..<min(parameters.clients - 1, Int(clientRandom.below(4))) {
       let caller = parameters.hasUsers ? Caller.user("u\(index)", password: 0) : nil
       applications.append(SimulatedLockAndSessionClient(index: index, caller: caller))

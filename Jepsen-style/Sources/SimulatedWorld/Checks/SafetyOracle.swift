@@ -132,6 +132,7 @@ struct SafetyOracle {
     guard offset < slots.count,
       let slot = slots[offset].first(where: { $0.entry.term == position.term })
     else { throw SimulationViolation("\(position) is chosen and was never written") }
+    try checkGate(slot.entry)
     responseChecker.apply(slot.entry, at: now)
     switch slot.entry.payload {
     case .genesis(_, let membership), .membership(let membership):
@@ -149,6 +150,18 @@ struct SafetyOracle {
         throw SimulationViolation(
           "the write of \(value) is in \(position); its client heard: not applied")
       }
+    }
+  }
+
+  /// Checks that the simulated nodes change no state before they have raised the level of old data.
+  private func checkGate(_ entry: Entry) throws(SimulationViolation) {
+    guard responseChecker.store.level < .oldestLive, entry.term > StoredLogs.lastTerm else {
+      return
+    }
+    switch entry.payload {
+    case .command, .address:
+      throw SimulationViolation("gate: \(entry.position) was proposed below the live level")
+    case .genesis, .membership, .termStart, .snapshotMark, .level: break
     }
   }
 

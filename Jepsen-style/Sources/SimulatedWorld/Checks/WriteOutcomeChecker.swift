@@ -6,13 +6,13 @@ internal import PeerProtocol
 internal import RaftTypes
 internal import Replica
 
-/// Checks that one process reports an unknown outcome at feature level 5 only if the deadline has
+/// Checks that one process reports an unknown outcome only if the deadline has
 /// passed, a snapshot was installed, or the process stops.
 struct WriteOutcomeChecker {
   private struct Write {
     let command: Command
     let deadline: Instant
-    /// Whether the feature level promises a known outcome for this command.
+    /// False for a renewal, which is resent because it is safe to repeat.
     let mustBeKnown: Bool
     var hasMetSnapshot = false
   }
@@ -22,7 +22,7 @@ struct WriteOutcomeChecker {
   private var unanswered: [Command: UInt64] = [:]
 
   mutating func record(
-    _ inputs: [ReplicaInput], at now: Instant, level: FeatureLevel, _ ledger: inout WriteLedger
+    _ inputs: [ReplicaInput], at now: Instant, _ ledger: inout WriteLedger
   ) {
     for input in inputs {
       switch input {
@@ -33,7 +33,7 @@ struct WriteOutcomeChecker {
         guard !OperatorMembershipRequest.isOperatorTag(tag) else { continue }
         writes[tag] = Write(
           command: command, deadline: now + .milliseconds(UInt64(call.timeoutMilliseconds)),
-          mustBeKnown: level >= ForwardedWriteID.level && !command.isRenewal)
+          mustBeKnown: !command.isRenewal)
       case .frame(let frame, _): if case .forwardReply(let reply) = frame { forget(reply) }
       case .unsent(.forward(let message), _): forget(message)
       case .linkLost(_, let loss): for case .forward(let message) in loss.unsent { forget(message) }

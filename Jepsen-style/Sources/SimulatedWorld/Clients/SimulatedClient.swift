@@ -78,7 +78,7 @@ struct SimulatedClient {
     usesAddress = random.chance(1, in: 4)
     usesLists = random.chance(1, in: 4)
     usesRanges = random.chance(1, in: 4)
-    usesCoordination = parameters.levels != .first && random.chance(1, in: 3)
+    usesCoordination = random.chance(1, in: 3)
     usesLeaseReads = parameters.leaseReads != .none && index % 2 == 0
     timeToLive = [3_600_000, 3_600_000, 10_000, 1000].pick(&random)
   }

@@ -14,6 +14,7 @@ extension Situation {
       case .quotas: [.quotaRejected: 50, .memoryReserveUsed: 80, .logLeftOnDisk: 420][self] ?? 0
       case .files: Self.fileRates[self] ?? 0
       case .backups: Self.backupRates[self] ?? 0
+      case .upgrades: [.storedLevelRaised: 480, .crashAtRaise: 250][self] ?? 0
       // These profiles repeat parts of `swarm`, to narrow down a failure.
       case .calm, .network, .disks, .machines, .members: 0
       }
@@ -41,6 +42,8 @@ extension Situation {
     .entryReadForRepair: (30, 0),
     .emptyLogRead: (11, 0),
     .levelRaised: (40, 0),
+    .storedLevelRaised: (50, 0),
+    .crashAtRaise: (25, 0),
     .changeBesideFailedNode: (90, 40),
     .demotionRejected: (15, 12),
     .unknownOutcome: (455, 190),

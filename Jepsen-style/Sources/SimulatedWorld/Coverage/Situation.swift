@@ -3,7 +3,7 @@ package enum Situation: String, CaseIterable, Sendable {
   // Replication and storage.
   case election, witnessElected, snapshotWritten, snapshotInstalled, entryReadForFollower
   case entryReadForRepair, entryReadToApply, emptyLogRead, tornWriteDiscarded, startWithoutState
-  case levelRaised, changeBesideFailedNode, demotionRejected
+  case levelRaised, storedLevelRaised, crashAtRaise, changeBesideFailedNode, demotionRejected
 
   // Deleted files.
   case filesRewritten, filesRewrittenFromMemory, filesRewrittenAtStop, filesDeletedOnAllNodes
@@ -52,6 +52,8 @@ package enum Situation: String, CaseIterable, Sendable {
     .tornWriteDiscarded: "A node discards a torn write that no voter has.",
     .startWithoutState: "A node starts without its state machine.",
     .levelRaised: "A rolling upgrade ends by raising the feature level under load.",
+    .storedLevelRaised: "A leader raises the level of an early release's data by itself.",
+    .crashAtRaise: "A node crashes while it writes the entry that raises the level of old data.",
     .changeBesideFailedNode: "The voters change while a node is down or paused.",
     .demotionRejected: "A demotion that would lose the quorum is rejected.",
     .unknownOutcome: "A client's operation ends with an unknown outcome.",

@@ -127,7 +127,7 @@ extension SimulatedCluster {
       try WriteAheadLog.format(
         node.disk,
         DiskIdentity(cluster: epoch ?? cluster, node: node.id, incarnation: node.incarnation),
-        genesis: genesis, level: initialLevel, logOptions)
+        genesis: genesis, level: parameters.levels == .stored ? .first : initialLevel, logOptions)
     } catch {
       throw SimulationViolation("\(node.id): an empty disk cannot be formatted: \(error)")
     }

@@ -45,15 +45,10 @@ extension SimulatedCluster {
       return exempt(.healthyNodesLostMajority)
     }
     guard quorum.allSatisfy(isIntact) else { return exempt(.healthyNodeIsCorrupt) }
-    guard hasPeerProbes || !nodes.contains(where: \.isDiskDegraded) else {
-      return exempt(.slowDiskBelowLevel6)
-    }
     throw SimulationViolation(
       "liveness: beside the degraded nodes \(degraded.map(\.id)), \(problem)"
         + nodes.map { "\n  " + describe($0) }.joined())
   }
-
-  var hasPeerProbes: Bool { initialLevel >= .peerProbes || isLevelRaised }
 
   func isIntact(_ node: SimulatedNode) -> Bool {
     node.process.map { !$0.view.hasCorruptEntries && $0.view.isStateValid } ?? false

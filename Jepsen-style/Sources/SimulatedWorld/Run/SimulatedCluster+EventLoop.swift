@@ -57,7 +57,7 @@ extension SimulatedCluster {
     // forces a copy of the log.
     let before = statistics.turns % 64 == 0 ? replica.state.core : nil
     process.outcomeChecker.record(
-      inputs, at: node.clock.local(now), level: replica.state.store.level, &oracle.ledger)
+      inputs, at: node.clock.local(now), &oracle.ledger)
     let effects = replica.step(
       inputs, at: node.clock.local(now), wallClock: node.clock.wall(now))
     let old = process.view
@@ -145,6 +145,7 @@ extension SimulatedCluster {
 
   /// Performs the effects that peers can observe, which wait for a release of the VIP.
   private func transmit(_ effects: ReplicaEffects, _ node: SimulatedNode, _ process: NodeProcess) {
+    crashAtRaise(node, effects.storage)
     for job in effects.storage { process.storage.submit(.job(job)) }
     if !effects.storage.isEmpty { beginStorage(node) }
     if let peers = effects.peers { setPeers(peers, of: node, process) }

@@ -86,7 +86,7 @@ extension SimulatedCluster {
     if clientRandom.chance(1, in: 2) { try checkHealedCluster() }
     // These scenarios take long, and concern few seeds.
     let isBalanced = serviceAddresses.contains { !$0.options.balancers.isEmpty }
-    guard parameters.pinsAddresses || isBalanced && !parameters.staysAtLevel4 else { return }
+    guard parameters.pinsAddresses || isBalanced else { return }
     guard isClockDriftBounded else { return exempt(.addressScenarioUnderClockDrift) }
     for node in nodes { repairDisk(of: node) }
     // A pin's scenario has three endings, and a few hundred seeds must reach each.

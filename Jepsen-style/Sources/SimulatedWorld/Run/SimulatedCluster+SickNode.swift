@@ -31,7 +31,7 @@ extension SimulatedCluster {
   /// - Precondition: all faults are healed, and all nodes have converged.
   func checkSickNode(among members: [SimulatedNode]) throws(SimulationViolation) {
     var voters = members.filter { membership?.isVoter($0.id) == true }
-    guard hasPeerProbes, voters.count >= 3 else { return }
+    guard voters.count >= 3 else { return }
     guard voters.count == membership?.voters.count else { return exempt(.voterIsUnusable) }
     // The earlier faults must have left the measurements, and their probations must be over.
     try run(until: now + .seconds(10))

@@ -132,7 +132,9 @@ final class SimulatedCluster {
       try inherit(origin)
     } else {
       try oracle.recordEntries(initialEntries, after: .origin, in: ids[0])
-      for node in nodes { try bootstrap(node) }
+      let stored =
+        parameters.levels == .stored ? StoredLogs(nodes: ids.count, &diskRandom).logs : []
+      for node in nodes { try bootstrap(node, stored: stored.dropFirst(node.nodeIndex).first) }
     }
     scheduleInitialEvents()
   }
@@ -173,12 +175,13 @@ final class SimulatedCluster {
     if parameters.levels == .raised { schedule(.upgrade, in: upgradePause) }
   }
 
-  private func bootstrap(_ node: SimulatedNode) throws(SimulationViolation) {
+  private func bootstrap(_ node: SimulatedNode, stored: [Entry]?) throws(SimulationViolation) {
     let isMember = node.nodeIndex < parameters.nodes
     try format(node, genesis: isMember ? genesis : nil)
     if isMember { node.synced = initialEntries.last?.position ?? .origin }
+    if let stored { try store(stored, on: node) }
     // Nodes that join later always run the newest binary.
-    node.supportedLevel = isMember && parameters.levels == .raised ? .first : .newest
+    node.supportedLevel = isMember && parameters.levels == .raised ? .oldestLive : .newest
     try start(node)
   }
 

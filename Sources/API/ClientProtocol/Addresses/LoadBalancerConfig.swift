@@ -24,7 +24,7 @@ package struct LoadBalancerConfig: Hashable, Sendable {
       (self.address, port, self.weight) = (address, hostPort.port, weight)
     }
 
-    package var needsLevel6: Bool { max(weight, drainedWeight) > Limits.backendWeightAtLevel5 }
+    var needsLevel6: Bool { max(weight, drainedWeight) > Limits.backendWeightAtLevel5 }
 
     package var target: PortForwardingRule.Target { .init(address, port: port) }
     package var endpoint: String { "\(target)" }

@@ -70,12 +70,9 @@ extension ServiceAddressOptions {
     !isProbed || balancers.contains(where: \.resetsConnections)
   }
 
-  /// The definition field that requires feature level 6, if any.
-  package var level6Field: String? {
-    if !isProbed { return "probe" }
-    if balancers.contains(where: \.resetsConnections) { return "on_backend_down" }
-    if group.count + (source == nil ? 0 : 1) > Limits.groupedAddressesAtLevel5 { return "group" }
-    return balancers.contains { $0.backends.contains(where: \.needsLevel6) } ? "backends" : nil
+  var needsLevel6: Bool {
+    hasLevel6Settings || group.count + (source == nil ? 0 : 1) > Limits.groupedAddressesAtLevel5
+      || balancers.contains { $0.backends.contains(where: \.needsLevel6) }
   }
 
   private var needsBalancerList: Bool {

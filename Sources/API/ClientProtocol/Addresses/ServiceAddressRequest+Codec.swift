@@ -12,13 +12,12 @@ extension ServiceAddressRequest {
       writer.write(text: address)
       writer.write(isPinned)
     case .report(let report):
-      writer.write(UInt8(report.appliedIndex == nil ? 2 : 3))
+      writer.write(UInt8(3))
       writer.write(report.life)
       writer.write(report.linger.nanoseconds)
       report.released.write(to: &writer)
       report.health.write(to: &writer)
-      guard let index = report.appliedIndex else { return }
-      writer.write(index.number)
+      writer.write(report.appliedIndex.number)
       writer.write(report.servesAddresses)
       writer.write(report.isLeaving)
       for health in report.health.values {
@@ -43,7 +42,10 @@ extension ServiceAddressRequest {
         life: incarnation, linger: try TimeSpan(lingerFrom: &reader))
       report.released = try [UInt64](from: &reader)
       report.health = try SortedMap(from: &reader)
-      if code == 3 {
+      if code == 2 {
+        // 0.4.0 sends this short form while it replays old entries, so its health is outdated.
+        report.health = SortedMap()
+      } else {
         report.appliedIndex = LogIndex(try reader.readUInt64())
         report.servesAddresses = try reader.readBool()
         report.isLeaving = try reader.readBool()
@@ -74,13 +76,11 @@ extension ServiceAddressResponse {
   func write(to writer: inout ByteWriter) {
     switch self {
     case .overview(let overview):
-      let hasConditions = overview.lines.contains { $0.condition != nil }
-      writer.write(UInt8(hasConditions ? 3 : 1))
+      writer.write(UInt8(3))
       writer.write(UInt32(overview.lines.count))
       for line in overview.lines {
         line.entry.write(to: &writer)
         writer.write(line.mayFail)
-        guard hasConditions else { continue }
         writer.write(optional: line.condition) { $1.write(to: &$0) }
         line.balancers.write(to: &writer)
         writer.write(optional: line.pin) { $1.write(to: &$0) }
@@ -109,17 +109,16 @@ extension ServiceAddressResponse {
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let code = try reader.readUInt8()
     switch code {
+    // 0.4.0 sends 1 for an overview without addresses.
     case 1, 3:
       var lines: [ServiceAddressOverview.AddressStatus] = []
       for _ in 0..<(try reader.readCount(limit: Limits.services)) {
         let entry = try ServiceAddressEntry(from: &reader)
         var line = ServiceAddressOverview.AddressStatus(
           entry: entry, mayFail: try reader.readUInt64())
-        if code == 3, try reader.readBool() {
-          line.condition = try ServiceAddressCondition(from: &reader)
-        }
-        if code == 3 { line.balancers = try [BalancerStatus](from: &reader) }
-        if code == 3, try reader.readBool() { line.pin = try AddressPinState(from: &reader) }
+        if try reader.readBool() { line.condition = try ServiceAddressCondition(from: &reader) }
+        line.balancers = try [BalancerStatus](from: &reader)
+        if try reader.readBool() { line.pin = try AddressPinState(from: &reader) }
         lines.append(line)
       }
       var candidates: [ServiceAddressOverview.Candidate] = []

@@ -60,7 +60,7 @@ public struct ServiceHealth: Hashable, Sendable {
   /// others. Sent only in reports.
   package var servedPorts: UInt8 = 0
   /// Whether probes show that clients are not served, although `state` is unknown so that the
-  /// address stays. Sent only in reports, from feature level 6.
+  /// address stays. Sent only in reports.
   package var isUnreachable = false
   /// What endangers the address on this host without stopping it. The node reports it itself.
   package var warning: String?
@@ -85,13 +85,13 @@ public struct AddressCandidateReport: Hashable, Sendable {
   public var released: [UInt64] = []
   /// The node's health for each address. The node cannot hold addresses that are not listed.
   public var health = SortedMap<IPAddress, ServiceHealth>()
-  /// `health` reflects the address definitions up to this log index. Nil below feature level 5.
-  package var appliedIndex: LogIndex?
-  /// False if the node only reports that it never holds addresses. Requires `appliedIndex`.
+  /// `health` reflects the address definitions up to this log index.
+  package var appliedIndex = LogIndex.zero
+  /// False if the node only reports that it never holds addresses.
   package var servesAddresses = true
-  /// Whether the node is about to stop, and hands over its addresses. Requires `appliedIndex`.
+  /// Whether the node is about to stop, and hands over its addresses.
   package var isLeaving = false
-  /// The host's pins. Those of unlisted addresses are unknown. Requires `appliedIndex`.
+  /// The host's pins. Those of unlisted addresses are unknown.
   package var pins = SortedMap<IPAddress, HostPin>()
 
   public init(life incarnation: UInt64, linger: TimeSpan) {
@@ -127,10 +127,8 @@ public struct ServiceAddressOverview: Hashable, Sendable {
     public package(set) var entry: ServiceAddressEntry
     /// How many more nodes can fail before none is left to hold the address.
     public let mayFail: UInt64
-    /// Not sent between nodes below feature level 5.
-    package var condition: ServiceAddressCondition?
-    /// The holder's recent status of each load balancer. Empty if there is none, which is always so
-    /// below feature level 5.
+    package var condition = ServiceAddressCondition(.unknown)
+    /// The holder's recent status of each load balancer. Empty if there is none.
     package var balancers: [BalancerStatus] = []
     package var pin: AddressPinState?
 

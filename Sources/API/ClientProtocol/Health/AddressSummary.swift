@@ -71,7 +71,7 @@ extension ServiceAddressOverview {
     lines.filter { !$0.entry.isLeaving }.map { line in
       var summary = AddressSummary(
         "\(line.entry.service.address)", name: line.entry.service.name,
-        line.condition ?? ServiceAddressCondition(.unknown), holder: line.entry.hold?.node)
+        line.condition, holder: line.entry.hold?.node)
       let backends = line.balancers.flatMap(\.backends).filter { !$0.isFallback }
       summary.backends = UInt64(backends.count)
       summary.failedBackends = UInt64(

@@ -11,6 +11,7 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
   case pathMTU = "path_mtu"
   case logCorrupt = "log_corrupt"
   case stateCorrupt = "state_corrupt"
+  case levelTooLow = "level_too_low"
   case nodeStopped = "node_stopped"
   case peerUnreachable = "peer_unreachable"
   case nodeUnreachable = "node_unreachable"
@@ -87,6 +88,7 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
     case .rejected: "compare the node's log with kvctl member ls"
     case .peerUnreachable, .linkDown:
       "open the peer port between all members; kvctl doctor on each host checks its firewall"
+    case .levelTooLow: "run kvctl cluster upgrade; see docs/guides/UPGRADING.md"
     case .nodeUnreachable: "start the node, or check its network"
     case .diskFull, .diskLow, .snapshotFailed:
       "free up space on the node's data volume, or end the shortage that is named"

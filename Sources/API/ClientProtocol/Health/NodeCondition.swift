@@ -13,7 +13,7 @@ package struct NodeCondition: Hashable, Sendable {
 
   package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     code = HealthCode(name: try reader.readText(limit: Limits.name))
-    message = ReleasedRemarks.withoutNames(try reader.readText(limit: Limits.name))
+    message = StatusPhrase.withoutNames(try reader.readText(limit: Limits.name))
   }
 
   package func write(to writer: inout ByteWriter) {

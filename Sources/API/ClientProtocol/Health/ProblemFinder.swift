@@ -34,7 +34,7 @@ struct ProblemFinder {
       let message = "is not a member (it was removed, or has not been added)"
       conditions.append(NodeCondition(.notMember, message))
     }
-    conditions.removeAll { $0.message == ReleasedRemarks.idleCopy }
+    conditions.removeAll { $0.message == StatusPhrase.idleCopy }
     // The leader's conditions abridge the list of addresses.
     let abridged: [HealthCode] = [.addressDown, .addressUnknown, .addressNoFailover]
     let isListed = status.addresses != nil || areAddressesDisabled

@@ -52,44 +52,26 @@ extension RequestContext {
     _ address: IPAddress, ifVersion version: UInt64?, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    guard let version else { return write(.service(.remove(address)), options, completion) }
-    submitStep(.clusterStatus, completion) { reply throws(ClientError) in
-      guard case .status(let status) = reply else { throw .unexpectedReply }
-      try status.requireAddressVersions()
-      self.write(.service(.removeVersion(address, version)), options, completion)
-    }
+    let operation: ServiceAddressOperation =
+      version.map { .removeVersion(address, $0) } ?? .remove(address)
+    write(.service(operation), options, completion)
   }
 
-  /// Defines a service address, after checking it against the members and the feature level.
+  /// Defines a service address, after checking it against the members.
   package func defineAddress(
     _ definition: ServiceAddressDefinition, ifVersion version: UInt64?, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    var service: ServiceAddress
+    let service: ServiceAddress
     do { service = try definition.stored() } catch {
       return completion(.failure(.badRequest(definition.describe(error))))
     }
     submitStep(.clusterStatus, completion) { reply throws(ClientError) in
       guard case .status(let status) = reply else { throw .unexpectedReply }
-      if version != nil { try status.requireAddressVersions() }
       do throws(DefinitionError) { try status.validate(service) } catch {
         throw .badRequest(definition.describe(error))
       }
-      guard status.level < .addressConditions else {
-        return self.write(.service(.redefine(service, ifVersion: version)), options, completion)
-      }
-      if definition.hookFailure == nil, status.level < FeatureLevel(4) {
-        service.options.hookFailureCounts = false
-      }
-      self.write(.service(.define(service)), options, completion)
-    }
-  }
-}
-
-extension ClusterStatus {
-  fileprivate func requireAddressVersions() throws(ClientError) {
-    guard level >= .addressConditions else {
-      throw .badRequest("the parameter 'if_version' \(Self.level5Rule)")
+      self.write(.service(.redefine(service, ifVersion: version)), options, completion)
     }
   }
 }

@@ -5,24 +5,15 @@ extension RequestContext {
   /// Raises the feature level to 7 or above, once every member has reported that none of its
   /// clients relies on durations without a unit. The error names clients, so only root may call it.
   package func raiseLevelUnlessClientsBreak(
-    to level: FeatureLevel?, wasRaised: Bool = false,
-    _ completion: @escaping Completion<ClientReply.Body>
+    to level: FeatureLevel?, _ completion: @escaping Completion<ClientReply.Body>
   ) {
     fetchCurrentStatus(completion) { status throws(ClientError) in
-      if status.level < .nodeConditions {
-        // Members send the report only from level 6, which breaks no client.
-        try Self.reject(
-          status.nodes.filter { !$0.reachable || status.behindNewest.contains($0.id) }
-            .compactMap(\.upgradeObstacle), in: status)
-        return self.submitStep(.raiseLevel(to: .nodeConditions), completion) { _ in
-          self.raiseLevelUnlessClientsBreak(to: level, wasRaised: true, completion)
-        }
+      // Only a leader of 0.4.0 leaves its cluster below the live level, and it knows no higher one.
+      let isLive = status.level >= .oldestLive
+      if isLive, status.level < .durationUnits { try Self.requireNoObstacle(in: status) }
+      self.submitStep(.raiseLevel(to: isLive ? level : .oldestLive), completion) {
+        completion(.success($0))
       }
-      if status.level < .durationUnits {
-        try Self.reject(
-          status.nodes.compactMap(\.upgradeObstacle), in: status, wasRaised: wasRaised)
-      }
-      self.submitStep(.raiseLevel(to: level), completion) { completion(.success($0)) }
     }
   }
 
@@ -39,19 +30,19 @@ extension RequestContext {
     }
   }
 
-  private static func reject(
-    _ obstacles: [String], in status: ClusterStatus, wasRaised: Bool = false
-  ) throws(ClientError) {
+  private static func requireNoObstacle(in status: ClusterStatus) throws(ClientError) {
+    let outcome = "the cluster remains at feature \(status.level), because"
+    if let old = status.nodes.first(where: { $0.reachable && status.behindNewest.contains($0.id) })
+    {
+      throw .badRequest("\(outcome) node \(old.id.number) runs an older version; upgrade it first")
+    }
+    let obstacles = status.nodes.compactMap(\.upgradeObstacle)
     guard !obstacles.isEmpty else { return }
-    let outcome =
-      wasRaised
-      ? "was raised to feature \(status.level), which cannot be undone, but no further"
-      : "remains at feature \(status.level)"
     throw .badRequest(
       """
-      the cluster \(outcome), because \(FeatureLevel.durationUnits) \
-      rejects a ttl or another duration without a unit: \(obstacles.joined(separator: "; ")). \
-      Correct that, or upgrade anyway with --force (over HTTP, ?force)
+      \(outcome) \(FeatureLevel.durationUnits) rejects a ttl or another duration without a unit: \
+      \(obstacles.joined(separator: "; ")). Correct that, or upgrade anyway with --force (over \
+      HTTP, ?force)
       """)
   }
 }
@@ -59,8 +50,7 @@ extension RequestContext {
 extension NodeStatus {
   fileprivate var upgradeObstacle: String? {
     guard reachable, let senders = details?.bareDurationSenders else {
-      let cause = reachable ? "runs an older version" : "is unreachable"
-      return "node \(id.number) \(cause), so it is unknown what its clients send"
+      return "node \(id.number) does not report, so it is unknown what its clients send"
     }
     return senders.isEmpty ? nil : "node \(id.number) received one from \(senders)"
   }

@@ -172,7 +172,7 @@ extension ClientConnection {
         let action = try makeAction(request, server.limits)
         try request.validateHeaderOptions(for: action)
         try request.bareDuration?.admit(in: request, on: server)
-        if request.hasEmptyBound, server.group.level >= FeatureLevel(7) { throw .emptyBound }
+        if request.hasEmptyBound, server.group.level >= .explicitAll { throw .emptyBound }
         return try work(for: request, action)
       case .local(let render):
         try request.validateHeaderOptions(for: nil)

@@ -30,8 +30,7 @@ extension DefinitionField {
     }
     schema["$maxItems"] = maxItems.map { .literal("\($0)") }
     // Not the keyword `default`: generated clients would send the value where it is not allowed.
-    let notes = [defaultText.map { "Default: \($0)." }, level.map { "Feature level \($0)." }]
-    schema["$description"] = .string(([help] + notes.compactMap(\.self)).joined(separator: " "))
+    schema["$description"] = .string(help + (defaultText.map { " Default: \($0)." } ?? ""))
     return (isRequired ? key : key + "?", schema)
   }
 }

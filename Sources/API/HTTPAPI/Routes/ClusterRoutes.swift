@@ -40,7 +40,7 @@ enum ClusterRoutes {
       }),
     Route(
       .post, "/v1/cluster/upgrade",
-      #"`{"level":2}` raises the cluster level after a [rolling upgrade](../guides/UPGRADING.md)"#,
+      "raises the feature level after a [rolling upgrade](../guides/UPGRADING.md), and returns it",
       [.force], for: .root, action: upgrade),
     Route(.get, "/v1/cluster/limits", "returns this node's limits") { _, server, response in
       response.json.write(server.limits)

@@ -176,7 +176,7 @@ extension JSONWriter {
     member("moving", entry.isLeaving || entry.wish != nil || entry.hold?.isRecalled == true)
     if let pin = status.pin { member("pin", pin.rawValue) }
     member("may_fail", status.mayFail)
-    if let condition = status.condition { write(condition) }
+    write(status.condition)
     if let downtime = entry.hold?.downtime { member("downtime_ms", downtime.milliseconds) }
     name("nodes")
     beginArray()

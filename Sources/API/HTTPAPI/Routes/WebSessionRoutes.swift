@@ -120,7 +120,6 @@ enum WebSessionRoutes {
 
 extension QueryParameter {
   fileprivate static let user = QueryParameter("user", "the sessions' owner")
-  /// A query parameter, because older nodes reject those that they do not know.
   fileprivate static let sessionPrefix = QueryParameter(
     "prefix", "the application's key prefix, such as `shop/`, under which its sessions are stored")
 }

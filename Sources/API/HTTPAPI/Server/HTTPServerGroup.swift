@@ -20,7 +20,7 @@ package final class HTTPServerGroup: Sendable {
   let throttlingServers = Atomic(0)
   let connectionsRefused = Atomic<UInt64>(0)
   private let usedSlots = Mutex<[ConnectionSlot: Int]>([:])
-  private let appliedLevel = Mutex(FeatureLevel.first)
+  private let appliedLevel = Mutex(FeatureLevel.oldestLive)
 
   /// The feature level that the node has applied.
   package var level: FeatureLevel {

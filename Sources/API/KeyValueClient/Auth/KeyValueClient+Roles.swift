@@ -25,7 +25,7 @@ extension KeyValueClient {
   ) async throws(ClientError) {
     // Level 7 rejects an empty prefix, and below it a node may not know the field `all`.
     var isAll = range == .all
-    if isAll { isAll = try await status().level >= FeatureLevel(7) }
+    if isAll { isAll = try await status().level >= .explicitAll }
     try await send(
       HTTPRequest(post: Self.path(role: name) + "/permit") { json in
         json.member("access", access.text)

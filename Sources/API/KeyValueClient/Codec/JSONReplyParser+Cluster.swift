@@ -7,7 +7,7 @@ extension JSONReplyParser {
   static func clusterStatus(_ scanner: inout JSONScanner) throws(JSONError) -> ClusterStatus {
     var status = ClusterStatus(
       cluster: ClusterID(0, epoch: 0), term: .zero, leader: nil, revision: Revision(0), vip: nil,
-      nodes: [], canLose: 0, newestLevel: .first)
+      nodes: [], canLose: 0, level: .first, newestLevel: .first)
     var epochID: UInt64?
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
@@ -83,7 +83,6 @@ extension JSONReplyParser {
       id: NodeID(0), pid: 0, clientAddress: "", peerAddress: "", role: .unknown, term: .zero,
       lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
       stateHash: 0, revision: Revision(0), keys: 0, diskBytes: 0, reachable: false)
-    var conditions: [NodeCondition]?
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "id": node.id = NodeID(try scanner.readUInt64())
@@ -106,14 +105,11 @@ extension JSONReplyParser {
       case "reachable": node.reachable = try scanner.readBool()
       case "backups": node.makesBackups = try scanner.readBool()
       case "last_term": node.lastTerm = Term(try scanner.readUInt64())
-      case "remarks":
-        node.remarks = try array(&scanner) { scanner throws(JSONError) in try scanner.readString() }
-      case "conditions": conditions = try array(&scanner, of: nodeCondition)
+      case "conditions": node.conditions = try array(&scanner, of: nodeCondition)
       default: return try detail(name, into: &node.details, &scanner)
       }
       return true
     }
-    if let conditions { node.conditions = conditions }
     return node
   }
 

@@ -61,23 +61,15 @@ extension KeyValueClient {
 
   /// A lease's TTL and remaining time, without its keys; nil if it has expired or was revoked.
   ///
-  /// Needs no permission on the lease's keys, except on servers that predate `ttl_only`.
+  /// Needs no permission on the lease's keys.
   public func leaseTimeToLive(_ id: LeaseID) async throws(ClientError) -> LeaseView? {
-    let path = "/v1/leases/\(id.number)"
-    var lease: LeaseView
-    do throws(ClientError) {
-      do throws(ClientError) {
-        lease = try await read(HTTPRequest(.get, path + "?ttl_only"), JSONReplyParser.lease).0
-      } catch {
-        // Older servers reject the `ttl_only` parameter, so retry without it.
-        guard error.code == .badRequest else { throw error }
-        lease = try await read(HTTPRequest(.get, path), JSONReplyParser.lease).0
-      }
+    let request = HTTPRequest(.get, "/v1/leases/\(id.number)?ttl_only")
+    do {
+      return try await read(request, JSONReplyParser.lease).0
     } catch {
       guard error.code == .leaseNotFound else { throw error }
       return nil
     }
-    return LeaseView(id: id, timeToLive: lease.timeToLive, left: lease.left, keys: [])
   }
 
   /// All leases, without their keys.

@@ -96,12 +96,15 @@ extension KeyValueClient {
 extension KeyValueClient {
   /// Returns the cluster status together with the raw JSON response.
   package func statusDocument() async throws(ClientError) -> (ClusterStatus, [UInt8]) {
-    try await perform(HTTPRequest(.get, "/v1/cluster"), .read) { reply throws(ReplyDecodingError) in
-      let status = try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
-        try JSONReplyParser.clusterStatus(&scanner)
-      }
-      return (status, reply.body)
+    let (status, body) = try await read(
+      HTTPRequest(.get, "/v1/cluster"), JSONReplyParser.clusterStatus)
+    // Such a status has no conditions, and would look healthy.
+    guard status.newestLevel >= .oldestLive else {
+      throw .badRequest(
+        "the node runs a release of Quoin before 0.4.0: use that release's client, or see "
+          + "docs/guides/UPGRADING.md")
     }
+    return (status, body)
   }
 
   /// The maximum key and value sizes that the responding node accepts, in bytes.

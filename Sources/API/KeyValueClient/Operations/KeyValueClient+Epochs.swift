@@ -33,12 +33,8 @@ extension KeyValueClient {
     return Connection.open(
       configuration.endpoints[0], on: group, timeout: timeout, encryption: encryption
     ).flatMap { connection in
-      connection.send(HTTPRequest(.get, "/v1/cluster/id"), timeout: timeout).flatMap { reply in
-        guard reply.status != 200 else { return connection.eventLoop.makeSucceededFuture(reply) }
-        // Older servers lack `/v1/cluster/id`. Fall back to `/v1/status`, which the root user's
-        // client certificate can access without a password.
-        return connection.send(HTTPRequest(.get, "/v1/status"), timeout: timeout)
-      }.always { _ in connection.close() }
+      connection.send(HTTPRequest(.get, "/v1/cluster/id"), timeout: timeout)
+        .always { _ in connection.close() }
     }.map { (reply: HTTPReply) -> ClusterID? in
       reply.status == 200 ? try? JSONReplyParser.document(reply.body, JSONReplyParser.cluster) : nil
     }

@@ -74,7 +74,7 @@ extension KeyValueClient {
       {
         // Once the cluster has forgotten the key, it would apply the write again.
         deadline = min(deadline, startTime + configuration.idempotencyKeyLifetime)
-        canRetry = await supportsIdempotencyKeys(until: deadline)
+        canRetry = true
       }
       guard canRetry, !(request.isRejectionFinal && failure.isFromServer), !Task.isCancelled else {
         throw retryPolicy.finalError(failure, isUnknown: isUnknown)
@@ -164,28 +164,6 @@ extension KeyValueClient {
     // Credentials for loopback, such as the end of a tunnel, must not follow the hint elsewhere.
     let isSafe = leader.map(configuration.maySendSecrets) == true
     rotation.advance(hint: isSafe || configuration.effectiveCredentials == nil ? leader : nil)
-  }
-
-  /// Whether every node deduplicates writes by idempotency key. Older versions ignore the header.
-  private func supportsIdempotencyKeys(until deadline: ContinuousClock.Instant) async -> Bool {
-    if idempotencyKeys.isSupported { return true }
-    for endpoint in configuration.endpoints where deadline > .now {
-      let request = HTTPRequest(.get, "/v1/cluster")
-        .withAuthorization(tokens.authorization(for: configuration.effectiveCredentials))
-      let status = try? await attempt(request, at: endpoint, until: deadline) {
-        reply throws(ReplyDecodingError) in
-        try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
-          try JSONReplyParser.clusterStatus(&scanner)
-        }
-      }
-      guard let status else { continue }
-      // A lagging node may report an outdated, lower cluster feature level. That is safe, because
-      // the client then just does not rely on idempotency keys.
-      guard status.level > .first else { return false }
-      idempotencyKeys.markSupported()
-      return true
-    }
-    return false
   }
 
   /// Sends the request once to one endpoint, with connect and reply timeouts.
@@ -324,12 +302,10 @@ extension RequestAttemptError {
     max(Limits.minAttemptTime, error.code == .transferFailed ? duration * 3 : .zero)
   }
 
-  /// Whether the write might succeed if resent without its idempotency key. The server rejects such
-  /// a key if the cluster's feature level is too low, if the node runs the old release built from
-  /// commit 67a7e5d, or if the cluster's table of idempotency keys is full.
-  fileprivate var mayBeIdempotencyKeyRejection: Bool {
-    guard isFromServer, error.outcome == .notApplied else { return false }
-    return error.code == .internalError || error.cause == .idempotencyKey
+  /// Whether the cluster's table of idempotency keys is full, so that the write might succeed
+  /// without its key.
+  fileprivate var isIdempotencyKeyRejection: Bool {
+    isFromServer && error.outcome == .notApplied && error.cause == .idempotencyKey
   }
 }
 
@@ -344,7 +320,7 @@ extension RequestRetryPolicy {
 
   /// After an unknown outcome, a write without its idempotency key may be applied twice.
   fileprivate func dropsKey(after failure: RequestAttemptError, isUnknown: Bool) -> Bool {
-    failure.mayBeIdempotencyKeyRejection
+    failure.isIdempotencyKeyRejection
       && (!isUnknown || self == .deduplicatedWrite(ifUnknown: .sendAgain))
   }
 

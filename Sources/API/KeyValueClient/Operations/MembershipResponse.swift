@@ -42,7 +42,7 @@ public struct NodeInfoResponse: Hashable, Sendable {
   public let peerAddress: String
   /// The process ID in the node's own PID namespace, which differs from the host's in a container.
   public let pid: UInt32
-  /// The oldest readable revision. Nil for older versions, which do not report it.
+  /// The oldest readable revision. Nil if the node has no data yet.
   public var oldestRevision: Revision?
   /// The position of the node's last log entry, or nil if it is not reported.
   package var lastEntry: LogPosition?

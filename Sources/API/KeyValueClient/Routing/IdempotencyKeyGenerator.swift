@@ -14,16 +14,8 @@ final class IdempotencyKeyGenerator: Sendable {
     var lastRefill: ContinuousClock.Instant?
     /// No keys are generated before this time, because the cluster recently rejected one.
     var pausedUntil: ContinuousClock.Instant?
-    var isSupported = false
   }
   private let state = Mutex(State())
-
-  /// Whether every node is known to support idempotency keys.
-  var isSupported: Bool { state.withLock(\.isSupported) }
-
-  /// Records that the cluster supports idempotency keys. The flag is never reset, because a
-  /// cluster's feature level never decreases.
-  func markSupported() { state.withLock { $0.isSupported = true } }
 
   /// Returns a unique key, or nil if generation is paused or rate-limited.
   func next(at now: ContinuousClock.Instant) -> String? {

@@ -22,7 +22,6 @@ extension KeyValueClient {
 
   /// Defines a service address if its `version` is unchanged, and otherwise fails with
   /// `compareFailed`. The version `"0"` stands for an undefined address, and nil for any version.
-  /// A version requires feature level 5.
   public func defineServiceAddress(
     _ definition: ServiceAddressDefinition, ifVersion version: String?,
     ifUnknown: UnknownOutcomePolicy = .fail
@@ -37,8 +36,7 @@ extension KeyValueClient {
   /// Changes some settings of a service address, and returns the new definition.
   ///
   /// After a concurrent change, `edit` runs again on the current definition, which may already
-  /// include its effect. Below feature level 5, concurrent changes are not detected, and the
-  /// weights of drained backends are not kept.
+  /// include its effect.
   /// - Parameters:
   ///   - addressOrName: an IP address, or an unambiguous service or balancer name.
   ///   - creating: whether to start from the defaults if the IP address is not defined.
@@ -62,37 +60,19 @@ extension KeyValueClient {
       guard parse(new.address) == parse(old.address) else {
         throw ClientError.badRequest("\(old.address) cannot change its IP address: add a new one")
       }
-      // An older server lists a removed address as moving, and only a write brings it back.
-      let isListed = entry != nil && (entry?.version != nil || entry?.isMoving == false)
-      if isListed, (try? new.canonical()) != nil, old.differences(to: new).isEmpty { return new }
-      let version = entry == nil ? "\(ServiceAddress.absentVersion)" : entry?.version
+      if entry != nil, (try? new.canonical()) != nil, old.differences(to: new).isEmpty {
+        return new
+      }
       do {
-        return try await store(new, ifSupportedVersion: version)
+        let version = entry?.version ?? "\(ServiceAddress.absentVersion)"
+        try await defineServiceAddress(new, ifVersion: version, ifUnknown: .sendAgain)
+        return new
       } catch {
         guard error.code == .compareFailed, ContinuousClock.now < deadline else { throw error }
       }
       sent = new
       try await Task.sleep(for: .milliseconds(Int.random(in: Limits.conflictPauseMilliseconds)))
     }
-  }
-
-  private func store(_ definition: ServiceAddressDefinition, ifSupportedVersion version: String?)
-    async throws(ClientError) -> ServiceAddressDefinition
-  {
-    if let version {
-      do {
-        try await defineServiceAddress(definition, ifVersion: version, ifUnknown: .sendAgain)
-        return definition
-      } catch {
-        guard error.rejectsVersions else { throw error }
-      }
-    }
-    var plain = (try? definition.canonical()) ?? definition
-    // The default depends on the level, so an explicit value must reach the server.
-    plain.hookFailure = definition.hookFailure
-    for index in plain.balancers.indices { plain.balancers[index].drained = [] }
-    try await defineServiceAddress(plain, ifUnknown: .sendAgain)
-    return plain
   }
 
   /// Removes a service address, given as an IP address or an unambiguous name. It stays in the list
@@ -103,23 +83,16 @@ extension KeyValueClient {
     try await send(HTTPRequest(.delete, Self.path(address: address)), ifUnknown: ifUnknown)
   }
 
-  /// Removes a service address, or returns false if it has changed since it was listed. Below
-  /// feature level 5, a change is not detected.
+  /// Removes a service address, or returns false if it has changed since it was listed.
   package func removeServiceAddress(unchanged entry: ServiceAddressList.Address)
     async throws(ClientError) -> Bool
   {
-    if let version = entry.version {
-      var target = RequestTarget("/v1/addresses", name: entry.address)
-      target.add("if_version", bytes: Array(version.utf8)[...])
-      do {
-        try await send(HTTPRequest(.delete, target.text), ifUnknown: .fail)
-        return true
-      } catch {
-        if error.code == .compareFailed { return false }
-        guard error.rejectsVersions else { throw error }
-      }
+    var target = RequestTarget("/v1/addresses", name: entry.address)
+    target.add("if_version", bytes: Array((entry.version ?? "").utf8)[...])
+    do { try await send(HTTPRequest(.delete, target.text), ifUnknown: .fail) } catch {
+      guard error.code == .compareFailed else { throw error }
+      return false
     }
-    try await removeServiceAddress(entry.address)
     return true
   }
 
@@ -136,7 +109,6 @@ extension KeyValueClient {
   /// Pins a service address to its holder, which then keeps it without a quorum.
   ///
   /// The address does not fail over. The host has the pin once the address's `pin` is `pinned`.
-  /// Requires feature level 5.
   public func pinServiceAddress(_ address: String, ifUnknown: UnknownOutcomePolicy = .fail)
     async throws(ClientError)
   {
@@ -212,27 +184,13 @@ extension KeyValueClient {
   }
 }
 
-extension ClientError {
-  /// Older servers, and newer ones below feature level 5, reject the parameter by name.
-  fileprivate var rejectsVersions: Bool {
-    code == .badRequest && message.contains("parameter 'if_version'")
-  }
-}
-
 extension ServiceAddressList {
   /// An address that is being removed counts as absent, so that an edit does not bring it back.
   fileprivate func editable(_ text: String, mayBeAbsent: Bool) throws(ClientError) -> Address? {
     let remaining = Self(addresses: addresses.filter { !$0.isBeingRemoved }, nodes: [])
-    let entry: Address
-    do { entry = try remaining.address(text) } catch {
+    do { return try remaining.address(text) } catch {
       guard mayBeAbsent, ServiceAddressDefinition.ipAddress(text) != nil else { throw error }
       return nil
     }
-    guard entry.definition != nil else {
-      throw .badRequest(
-        "the cluster runs an older version of Quoin that cannot change individual options: "
-          + "upgrade it, or replace the whole definition")
-    }
-    return entry
   }
 }

@@ -25,7 +25,7 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var holder: NodeID?
     public internal(set) var since: LogTime?
     public internal(set) var reason: AssignmentReason?
-    /// Whether the address is being served, and its standbys. Nil for older servers.
+    /// Whether the address is being served, and its standbys.
     public internal(set) var condition: ServiceAddressCondition?
     /// The time without service before the current assignment, if known.
     public internal(set) var downtime: Duration?
@@ -37,13 +37,13 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var toleratedFailures: UInt64 = 0
     /// Recent holders, oldest first.
     public internal(set) var history: [PastHolder] = []
-    /// All settings. Nil for servers that are too old to report them.
+    /// All settings.
     public internal(set) var definition: ServiceAddressDefinition?
-    /// Identifies the definition for compare-and-swap. Nil for older servers.
+    /// Identifies the definition for compare-and-swap.
     public internal(set) var version: String?
-    /// Whether the address is listed only until its holder releases it. False for older servers.
+    /// Whether the address is listed only until its holder releases it.
     public internal(set) var isBeingRemoved = false
-    /// The status of each load balancer. Empty for older servers.
+    /// The status of each load balancer.
     public internal(set) var balancers: [Balancer] = []
   }
 
@@ -85,19 +85,10 @@ public struct ServiceAddressList: Hashable, Sendable {
     return addresses[try AddressSelector.index(of: addressOrName, in: all)]
   }
 
-  /// The address's condition. An older server reports none, so the holder's health stands in.
   package func condition(of address: Address) -> ServiceAddressCondition {
-    if let condition = address.condition { return condition }
-    guard let holder = address.holder else {
-      return ServiceAddressCondition(.down, "has no holder")
-    }
-    let health = nodes.first { $0.id == holder }?.health.first { $0.address == address.address }
-    guard let health, health.state != .healthy else { return ServiceAddressCondition(.serving) }
-    return ServiceAddressCondition(
-      .down, "is down on its holder, node \(holder.number) (\(health.remark))")
+    address.condition ?? ServiceAddressCondition(.unknown)
   }
 
-  /// For servers whose cluster status lacks the addresses.
   package var summaries: [AddressSummary] {
     addresses.filter { !$0.isBeingRemoved }.map { address in
       var summary = AddressSummary(

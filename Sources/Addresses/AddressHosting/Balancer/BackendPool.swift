@@ -61,7 +61,7 @@ struct BackendPool: Sendable {
     if newRole.source != role.source || new.isDirect != config.isDirect {
       holderVerdicts.removeAll { $0.verdict == .noReturnPath }
     } else if role.isHolder, !newRole.isHolder {
-      // Below feature level 5, no later holder will say so.
+      // The next holder needs a round of checks before it can say so.
       holderVerdicts = members.map(\.status).filter { $0.verdict == .noReturnPath }
       holderVerdictsExpiry = context.now + Limits.verdictMemory
     }

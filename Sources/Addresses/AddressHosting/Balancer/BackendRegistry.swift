@@ -45,8 +45,6 @@ struct BackendRegistry: Sendable {
       guard !known.contains(backend.target) else { continue }
       if backend.address == address {
         ignore("names the balancer's own address")
-      } else if backend.needsLevel6, !registration.allowsLargeWeight {
-        ignore("has a weight above 32, which needs feature level 6")
       } else if backend.address.family != address.family {
         ignore("has the wrong IP version")
       } else if balancer.isDirect, backend.port != balancer.port {

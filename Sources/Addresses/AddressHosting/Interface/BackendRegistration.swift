@@ -6,11 +6,7 @@ package struct BackendRegistration: Hashable, Sendable {
   /// Empty if the value is too long to describe a backend.
   let value: String
 
-  /// Below feature level 6, other nodes would ignore a large weight.
-  let allowsLargeWeight: Bool
-
-  package init(key: Bytes, value: Bytes, allowsLargeWeight: Bool = true) {
-    self.allowsLargeWeight = allowsLargeWeight
+  package init(key: Bytes, value: Bytes) {
     self.key = String(decoding: key.prefix(Limits.registrationKeyBytes), as: UTF8.self)
     let text = value.count < Limits.registrationValueBytes ? value : []
     self.value = String(decoding: text, as: UTF8.self).filter { !$0.isWhitespace }

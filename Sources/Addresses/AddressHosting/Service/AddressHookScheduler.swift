@@ -81,9 +81,7 @@ package struct AddressHookScheduler: Sendable {
   }
 
   private mutating func scheduleNext(at now: Instant) {
-    // Retry a failed hook with backoff only if `hookFailureCounts` is set. That option was
-    // introduced in cluster feature level 4, and older hook programs expect only one `claim` call
-    // each time the address is assigned.
+    // A hook whose failure is ignored expects only one `claim` call for each assignment.
     let delay = failure != nil && options.hookFailureCounts ? backOff : options.verifyInterval
     nextDeadline = delay.map { now + $0 } ?? .distantFuture
   }

@@ -19,8 +19,6 @@ package struct AddressClusterView: Hashable, Sendable {
   package var members: [NodeID]
   /// The members that acknowledge the leader's heartbeats, and the leader.
   package var responsive: [NodeID]
-  /// The end of each follower's log, as far as the leader knows.
-  package var replicated = SortedMap<NodeID, LogIndex>()
   /// The voters whose failure would cost the quorum.
   package var essential: [NodeID] = []
   /// How many more voters can fail without the cluster losing its quorum.
@@ -29,7 +27,7 @@ package struct AddressClusterView: Hashable, Sendable {
   /// The members that are slow, or were recently.
   package var avoided: [NodeID] = []
   package var previousLeader: LeaderContact?
-  /// When the cluster lost its previous leader. Nil if unknown, and below feature level 6.
+  /// When the cluster lost its previous leader. Nil if unknown.
   package var leaderlessSince: Instant?
   /// Whether the leader is about to transfer leadership, which would prolong a move.
   package var isLeaderYielding = false

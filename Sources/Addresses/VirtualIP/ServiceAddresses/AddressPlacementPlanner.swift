@@ -12,8 +12,8 @@ struct PlacementCandidate: Hashable, Sendable {
   /// Whether the node is slow, or was recently. It keeps its addresses, but gets others last.
   var isAvoided = false
   var health = SortedMap<IPAddress, ServiceHealth>()
-  /// The log index that `health` reflects. Nil below feature level 5.
-  var appliedIndex: LogIndex?
+  /// The log index that `health` reflects.
+  var appliedIndex = LogIndex.zero
   /// When the node became healthy, per address.
   var healthySince = SortedMap<IPAddress, Instant>()
 

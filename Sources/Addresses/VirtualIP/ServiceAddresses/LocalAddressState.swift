@@ -50,7 +50,7 @@ struct LocalAddressState: Hashable, Sendable {
   private var retryAt = Instant(nanoseconds: 0)
   /// Whether vipguard exited during the current assignment. This node then never acquires the
   /// address again under it, because vipguard may have told the peers that it was released.
-  private(set) var isOrphaned = false
+  private var isOrphaned = false
   /// The assignment that vipguard left behind, until its end is reported. It need not be `number`.
   private var orphan: UInt64?
   private var orphanEnd = Instant(nanoseconds: 0)

@@ -50,7 +50,7 @@ struct PinArbiter {
     }
     // A holder that has not applied the request to unpin may be about to pin. A restarted one
     // probes for its previous host only once it has applied the pin and its assignment.
-    let isCurrent = report.appliedIndex ?? .zero >= max(committed.index, LogIndex(hold.number))
+    let isCurrent = report.appliedIndex >= max(committed.index, LogIndex(hold.number))
     guard found != .absent || isCurrent else { return .wait }
     guard isRenewed(hold), !subleases.isClosed(hold.number) else {
       return .adopt(

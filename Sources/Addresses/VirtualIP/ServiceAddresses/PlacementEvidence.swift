@@ -30,9 +30,8 @@ struct PlacementEvidence: Hashable, Sendable {
     -> SortedMap<IPAddress, ServiceHealth>
   {
     var health = report.health
-    guard let applied = report.appliedIndex else { return health }
     for (address, change) in changedAt
-    where applied < change.index && now >= change.at + Limits.assignmentLag {
+    where report.appliedIndex < change.index && now >= change.at + Limits.assignmentLag {
       health[address] = ServiceHealth(.unknown, "the node has not applied the latest definition")
     }
     return health
@@ -51,7 +50,7 @@ struct PlacementEvidence: Hashable, Sendable {
         candidates.contains(where: { $0.node == hold.node })
       else { continue }
       for (index, candidate) in candidates.enumerated() where candidate.node != hold.node {
-        guard candidate.appliedIndex ?? change < change else { continue }
+        guard candidate.appliedIndex < change else { continue }
         candidates[index].health[address] = ServiceHealth(.unknown)
         isWaiting = true
       }

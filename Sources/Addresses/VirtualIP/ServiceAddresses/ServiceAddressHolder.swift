@@ -158,37 +158,30 @@ package struct ServiceAddressHolder: Hashable, Sendable {
 
   // MARK: Reports to the leader
 
-  /// - Parameters:
-  ///   - level: the cluster's feature level.
-  ///   - leaderLevel: the highest level that the leader's binary supports.
-  package mutating func takeDueReport(
-    level: FeatureLevel, leaderLevel: FeatureLevel, applied: LogIndex, at now: Instant
-  ) -> AddressCandidateReport? {
+  package mutating func takeDueReport(applied: LogIndex, at now: Instant)
+    -> AddressCandidateReport?
+  {
     guard reportSentAt == nil, now >= nextReportAt, !states.isEmpty else { return nil }
     reportSentAt = now
     nextReportAt = now + times.interval
     var report = AddressCandidateReport(life: runID, linger: times.sublease + expiryMargin)
     report.released = released
     report.servesAddresses = servesAddresses
-    if level >= .addressConditions { report.appliedIndex = reportedIndex }
+    report.isLeaving = isLeaving
+    report.appliedIndex = reportedIndex
     reportedIndex = applied
-    if level >= .addressConditions { report.pins = SortedMap(states.map { ($0, $1.pin.reported) }) }
+    report.pins = SortedMap(states.map { ($0, $1.pin.reported) })
     if applied.number >= unappliedAssignment ?? 0 { unappliedAssignment = nil }
     let isLagging = unappliedAssignment != nil && now >= laggingSince + Limits.assignmentLag
     for (address, found) in health {
-      var current = reportedHealth(found, of: address, leaderLevel: max(level, leaderLevel))
+      var current = reportedHealth(found, of: address)
       if let verdict = paths[address] { current = verdict.applied(to: current) }
       current.warning = nil
       // The node cannot tell which address it fails to claim, and could claim no other either.
       if isLagging, current.state == .healthy, states[address]?.isHolding != true {
         (current.state, current.remark) = (.failing, "the node has not caught up with the log")
       }
-      report.health[address] = level >= .addressConditions ? current : current.belowLevel5
-    }
-    if level >= .addressConditions {
-      report.isLeaving = isLeaving
-    } else if isLeaving {
-      report.encodeLeavingAsHealth { states[$0]?.number != nil }
+      report.health[address] = current
     }
     return report
   }
@@ -201,9 +194,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   }
 
   /// Combines the host's health with the progress of this node's claim.
-  private func reportedHealth(
-    _ found: ServiceHealth, of address: IPAddress, leaderLevel: FeatureLevel
-  ) -> ServiceHealth {
+  private func reportedHealth(_ found: ServiceHealth, of address: IPAddress) -> ServiceHealth {
     guard let state = states[address], let assignment = state.number else { return found }
     var health = found
     if found.remark.isEmpty, state.pin.committed != nil, let failure = state.pin.failure {
@@ -212,12 +203,6 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     if found.state == .unknown, known[address]?.refused == assignment {
       // The address is known to be down here, so a healthy node is better.
       health.state = .failing
-    } else if leaderLevel < .addressConditions, state.isOrphaned {
-      // An older leader has no unknown state, and would show the address as served.
-      (health.state, health.remark) = (.unable, "vipguard has exited")
-    } else if leaderLevel < .addressConditions {
-      // An older leader evicts a holder that omits its health, so no unit could finish starting.
-      if found.state == .unknown { health.state = .healthy }
     } else if found.state == .healthy, !state.isHolding {
       (health.state, health.remark) = (.unknown, "acquiring the address")
     }

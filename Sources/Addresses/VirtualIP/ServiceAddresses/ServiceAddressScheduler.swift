@@ -93,7 +93,6 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     _ report: AddressCandidateReport, from node: NodeID, _ entries: [ServiceAddressEntry],
     at now: Instant
   ) -> [UInt64] {
-    let report = report.decodingLeaving()
     for number in report.released { subleases.release(number) }
     var received = reports[node] ?? CandidateHealthRecord(report, at: now)
     if received.update(report, at: now, timeout: times.reportTimeout) { hasChanges = true }
@@ -173,7 +172,6 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     nextDeadline = .distantFuture
     hasChanges = false
     guard !entries.isEmpty else { return [] }
-    takeovers.observe(cluster, at: now)
     // A unit can take a minute to stop, and must not hold up the other addresses.
     let moving = entries.count { entry in
       entry.service.options.unit == nil && entry.hold.map { subleases.isClosed($0.number) } == true
@@ -194,10 +192,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     let resumed = downtimes.resumptions(
       entries, leaseEnd: leaseEnd.flatMap { $0 < electedAt ? $0 : nil },
       isPinned: pins(at: now).isPinnedOnAnyHost)
-    return (cluster.level >= .outageHistory ? resumed : [])
+    return resumed
       + entries.compactMap { entry in
-        let rival = cluster.level >= .repeatedPinProbes ? rivals[entry.service.address] : nil
-        if let step = pins(at: now).step(for: entry, after: rival) {
+        if let step = pins(at: now).step(for: entry, after: rivals[entry.service.address]) {
           return makeOperation(step, entry, cluster, at: now)
         }
         guard let decision = decisions[entry.service.address] else { return nil }
@@ -240,7 +237,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     _ entry: ServiceAddressEntry, _ cluster: AddressClusterView, at now: Instant
   ) -> Bool {
     let isAfterOutage =
-      cluster.level >= .addressConditions && now < electedAt + times.forcedPinWait
+      now < electedAt + times.forcedPinWait
       && cluster.firstLeader.map { electedAt < $0.knownAt + times.forcedPinWait } == true
     let pins = pins(at: now)
     guard
@@ -259,7 +256,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     let address = entry.service.address
     scheduleWakeup(at: now + times.interval, after: now)
     guard let report = reports[assignment.node]?.report, report.life == assignment.life,
-      report.appliedIndex ?? .zero >= retired.index,
+      report.appliedIndex >= retired.index,
       report.health[address]?.isReconfiguring == false,
       now >= proposals[address]?.until ?? now
     else { return nil }
@@ -356,7 +353,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       of: entry, holderRunID: entry.hold.flatMap { reports[$0.node]?.report.life },
       previousLeader: cluster.previousLeader, at: now)
     var next = next
-    if cluster.level >= .addressConditions { next?.downtime = downtime }
+    next?.downtime = downtime
     return propose(.pass(address, over: entry.hold?.number, next: next), entry, at: now)
   }
 
@@ -467,12 +464,20 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       // A stopping node is no standby.
       for entry in entries where received?.report.isLeaving == true && entry.hold?.node != node {
         guard health[entry.service.address]?.state == .healthy else { continue }
-        health[entry.service.address] = .init(.unknown, ReleasedRemarks.leaving)
+        health[entry.service.address] = .init(.unknown, "the node is stopping")
       }
+      // Every address gets a health, which is unknown where evidence is old or missing.
+      var unknown = ServiceHealth.unreported
+      if let received {
+        let isFresh = received.isFresh(at: now)
+        unknown.remark = isFresh ? "no result yet" : "the node has stopped reporting to the leader"
+        if !isFresh { health = SortedMap() }
+      }
+      let all = entries.map { ($0.service.address, health[$0.service.address] ?? unknown) }
       return ServiceAddressOverview.Candidate(
         node: node, isDrained: isDrained,
-        heardMillisecondsAgo: received.map { now.since($0.at).milliseconds }, health: health
-      ).completed(for: entries, isFresh: received?.isFresh(at: now) == true)
+        heardMillisecondsAgo: received.map { now.since($0.at).milliseconds }, health: SortedMap(all)
+      )
     }
     let evaluator = AddressConditionEvaluator(entries, nodes)
     let lines = entries.map { entry in

@@ -28,8 +28,6 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     let assignment: UInt64?
     /// When the latest assignment without the unit began.
     var lastStart: LogTime?
-    /// Since when each member has been responsive, with the unit's definition in its log.
-    var informedSince = SortedMap<NodeID, Instant>()
   }
 
   private struct Survivors: Hashable, Sendable {
@@ -80,7 +78,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
   }
 
   mutating func handleReport(_ report: AddressCandidateReport, from node: NodeID, at now: Instant) {
-    for (address, health) in report.health where health.reportsSurvivors {
+    for (address, health) in report.health where health.blocksTakeover {
       _ = records.update(address) {
         let until = now + (report.linger + ($0.unit?.stopTimeout ?? .zero)).stretched
         $0.survivors[node] = Survivors(life: report.life, remark: health.remark, until: until)
@@ -89,19 +87,9 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     records.updateAll { address, record in
       // A restarted node has not looked at the unit yet while its health is unknown.
       guard let survivors = record.survivors[node], let health = report.health[address],
-        !health.reportsSurvivors, health.state != .unknown || survivors.life == report.life
+        !health.blocksTakeover, health.state != .unknown || survivors.life == report.life
       else { return }
       record.survivors[node] = nil
-    }
-  }
-
-  mutating func observe(_ cluster: AddressClusterView, at now: Instant) {
-    records.updateAll { _, record in
-      guard let first = record.first else { return }
-      let informed = cluster.responsive.filter {
-        cluster.replicated[$0] ?? first.index >= first.index
-      }
-      record.first?.informedSince = SortedMap(informed.map { ($0, first.informedSince[$0] ?? now) })
     }
   }
 
@@ -143,9 +131,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     guard received?.report.servesAddresses != false else { return nil }
     if let received, received.isFresh(at: now) {
       // An earlier report may describe an earlier definition of the address.
-      let isCurrent =
-        received.report.appliedIndex.map { $0 >= first.index }
-        ?? (received.at >= first.at + times.reportTimeout)
+      let isCurrent = received.report.appliedIndex >= first.index
       guard isCurrent, let health = received.report.health[service.address] else { return pending }
       return health.state == .unknown ? health.remark : nil
     }
@@ -154,11 +140,6 @@ struct UnitTakeoverTracker: Hashable, Sendable {
       return pending
     }
     guard service.allows(node) else { return nil }
-    // Below level 5, a node that serves no addresses cannot say so: it is up, but never reports.
-    // Nor does a node that has yet to learn of the address.
-    if cluster.level < .addressConditions, received == nil, isResponsive {
-      return now < (first.informedSince[node] ?? now) + times.sublease ? pending : nil
-    }
     return "it does not report: start it, or make sure that the unit is stopped there and list "
       + "only the other nodes with kvctl address set \(service.address) --nodes"
   }

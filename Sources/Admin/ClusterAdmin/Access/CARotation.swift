@@ -111,10 +111,9 @@ package struct CARotation {
         try await dialer.client(endpoint, within: Self.timeout)
           .updateCA(step.text, signature: step.signature)
       } catch {
-        let cause = error.code == .notFound ? "it runs an older version of Quoin" : error.message
         throw CommandFailure(
-          "cannot update the CA of node \(member.id.number): \(cause). All members must be "
-            + "updated; start, upgrade or remove that node, and repeat the command",
+          "cannot update the CA of node \(member.id.number): \(error.message). All members must be "
+            + "updated; start or remove that node, and repeat the command",
           status: CommandFailure.Status(error), cause: error.cause)
       }
     }
@@ -191,13 +190,9 @@ package struct CARotation {
       file = stored.file
     }
     do throws(ClientError) { try await cluster.revokeTokens() } catch {
-      let isOld = error.cause == .unknownRoute
       throw CommandFailure(
-        "cannot invalidate the login tokens: "
-          + (isOld
-            ? "node \(localNode.id) runs an older version of Quoin; upgrade it" : error.message)
-          + "; then run kvctl ca rotate --finish again", status: CommandFailure.Status(error),
-        cause: error.cause)
+        "cannot invalidate the login tokens: \(error.message); then run kvctl ca rotate --finish "
+          + "again", status: CommandFailure.Status(error), cause: error.cause)
     }
     try certificateDirectory.record(nil)
     return file

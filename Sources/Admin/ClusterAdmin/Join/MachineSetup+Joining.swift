@@ -121,8 +121,8 @@ extension MachineSetup {
   }
 
   /// Whether the server reports that an operator has told it to ignore the given recovery epoch (a
-  /// generation of the cluster after a disaster recovery). Older servers cannot report this. The
-  /// result is then false, so that the local data is kept.
+  /// generation of the cluster after a disaster recovery). False if it does not respond, so that
+  /// the local data is kept.
   private static func isDismissed(_ epoch: ClusterID, by client: KeyValueClient) async -> Bool {
     let report = try? await client.epochReport()
     return report?.epochs.contains(RecoveryEpochReport.DetectedRecoveryEpoch(epoch, .dismissed))
@@ -336,19 +336,7 @@ extension MachineSetup {
     // An already configured node inherits no settings, so that the operator's later edits are
     // preserved.
     guard existing == nil || configuration.original == nil else { return [] }
-    var shared: [String: String] = [:]
-    do throws(ClientError) { shared = try await cluster.sharedSettings() } catch {
-      guard error.code == .notFound else { throw error }
-      monitor.warn(
-        """
-        the member contacted by --join runs an older version of Quoin: only its VIP setting is \
-        copied to this node; set history.keep and backup.to in node.yaml yourself
-        """
-      )
-      if let vip = status.vip.flatMap({ Endpoint($0.address) }), !vip.isLocal {
-        shared = ["vip.mode": "interface", "vip.address": vip.host]
-      }
-    }
+    var shared = try await cluster.sharedSettings()
     if !inheritsBackups(to: shared[ConfigurationKey.backupTo.rawValue]) {
       shared = shared.filter { !$0.key.hasPrefix("backup.") }
     }

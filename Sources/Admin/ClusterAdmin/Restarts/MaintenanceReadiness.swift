@@ -26,7 +26,7 @@ package struct MaintenanceReadiness {
     let check = StopCheck(status)
     var obstacle = check.pendingRecovery(of: node, through: commit)
     commit = status.nodes.map(\.commitIndex).max() ?? commit
-    if obstacle == nil, status.level > .first {
+    if obstacle == nil {
       obstacle = self.obstacle(in: try await client.serviceAddresses())
     }
     if obstacle == nil { passes = earlier + 1 }

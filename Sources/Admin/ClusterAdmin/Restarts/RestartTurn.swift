@@ -199,10 +199,9 @@ package final class RestartTurn {
     guard let own = status.nodes.first(where: { $0.id == node && $0.standing != .stranger }) else {
       return .unavailable("node \(node.number) is not a member", isFinal: true)
     }
-    let list = status.level > .first ? try await client.serviceAddresses() : nil
+    let list = try await client.serviceAddresses()
     let verdict = RestartVerdict(for: own, check, list, commit: earlier)
     if let obstacle = verdict.obstacle, !insisting { return .blocked(obstacle) }
-    guard list != nil else { return .unavailable("locks need feature level 2", isFinal: true) }
     return .granted(warnings: [verdict.obstacle].compactMap(\.self) + verdict.warnings)
   }
 

@@ -10,7 +10,7 @@ struct RestartVerdict: Equatable {
   private(set) var warnings: [String] = []
 
   /// - Parameter commit: The commit index of an earlier status.
-  init(for node: NodeStatus, _ check: StopCheck, _ list: ServiceAddressList?, commit: LogIndex) {
+  init(for node: NodeStatus, _ check: StopCheck, _ list: ServiceAddressList, commit: LogIndex) {
     let voters = check.status.nodes.filter(\.isVoter)
     let others = voters.filter { $0.id != node.id }
     var obstacles: [String] = []
@@ -25,7 +25,7 @@ struct RestartVerdict: Equatable {
           $0.details?.isWitness != true && $0.details?.vipAddress != "none" && !$0.has(.diskFull)
         }
       case .address(let text):
-        guard let list, let address = list.addresses.first(where: { $0.address == text }),
+        guard let address = list.addresses.first(where: { $0.address == text }),
           address.pin == nil, list.isServing(address)
         else { continue }
         // An address that follows its service has no standby until the service has failed over.
@@ -40,7 +40,7 @@ struct RestartVerdict: Equatable {
     {
       obstacles.append("node \(first.id.number) is catching up")
     }
-    let moving = list?.addresses.first { $0.isMoving && !$0.isBeingRemoved }
+    let moving = list.addresses.first { $0.isMoving && !$0.isBeingRemoved }
     obstacle = obstacles.first ?? moving.map { "\($0.address) is moving" }
   }
 }

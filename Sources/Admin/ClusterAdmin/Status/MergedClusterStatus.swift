@@ -93,8 +93,7 @@ extension MergedClusterStatus {
         guard case .failure(let error) = result, [.timeout, .noQuorum].contains(error.code),
           let reason = await dialer.client(endpoint, within: timeout).reasonForNoLeader()
         else { continue }
-        if ReleasedRemarks.isRejection(reason) || reason.contains(ReleasedRemarks.corruptLogPrefix)
-        {
+        if reason.contains(StatusPhrase.rejected) || reason.contains(StatusPhrase.corruptLog) {
           throw CommandFailure("no quorum at \(endpoint): \(reason)", status: .unavailable)
         }
         leaderless = leaderless ?? endpoint

@@ -57,10 +57,6 @@ struct AddressPlanner {
   /// The entry's definition, with what the cluster keeps although the file lacks it.
   private mutating func desired(_ entry: ManifestAddress) -> Definition {
     var new = entry.definition
-    // The server's default below level 4.
-    if new.hook != nil, entry.node["hook_failure"] == nil, cluster.status.level < FeatureLevel(4) {
-      new.hookFailure = .ignore
-    }
     guard let old = cluster.addresses.first(where: { $0.address == new.address }) else {
       return new
     }
@@ -78,7 +74,7 @@ struct AddressPlanner {
       }
       for (text, restored) in zip(balancer.backends, undrained.backends) {
         guard let backend = LoadBalancerConfig.Backend(text), backend.weight == 0,
-          keepDrain(of: backend, restored: restored, in: &new.balancers[index])
+          keepsDrain(of: backend, restored: restored, in: new.balancers[index])
         else { continue }
         plan.notes.append("\(backend.endpoint) stays drained in \(name)")
       }
@@ -88,17 +84,14 @@ struct AddressPlanner {
 
   /// - Parameter restored: The backend with the weight that it had before the drain, if known.
   /// - Returns: Whether the backend keeps weight 0, which the file does not give it.
-  private func keepDrain(
-    of backend: LoadBalancerConfig.Backend, restored: String, in balancer: inout Definition.Balancer
+  private func keepsDrain(
+    of backend: LoadBalancerConfig.Backend, restored: String, in balancer: Definition.Balancer
   ) -> Bool {
     let targets = balancer.backends.map { LoadBalancerConfig.Backend($0)?.target }
     guard let index = targets.firstIndex(of: backend.target),
       balancer.backends[index] != backend.description
     else { return false }
-    guard cluster.status.level < .addressConditions else { return restored != backend.description }
-    // Below level 5, a drain cannot be told from a configured weight of 0.
-    balancer.backends[index] = backend.description
-    return true
+    return restored != backend.description
   }
 
   private func check(_ new: Definition, of entry: ManifestAddress, listed: Set<String>)

@@ -9,10 +9,8 @@ internal import RaftTypes
 /// here first, so the store's limits and rules are checked without being restated.
 struct ScratchStore {
   private(set) var store = Store()
-  private let level: FeatureLevel
-
   init(_ cluster: ClusterState) {
-    level = min(cluster.status.level, .newest)
+    let level = min(cluster.status.level, .newest)
     let position = LogPosition(term: Term(1), index: store.appliedIndex.next)
     _ = store.apply(Entry(position: position, logTime: .zero, payload: .level(level)))
     // The state is read with several requests, so it may be inconsistent. What is rejected here
@@ -41,12 +39,6 @@ struct ScratchStore {
 
   private mutating func apply(_ operation: Command.Operation) throws(ClientError) {
     try operation.checkSizes()
-    guard operation.traits.level <= level else {
-      throw ClientError(
-        .badRequest,
-        "this needs feature \(operation.traits.level); upgrade every node and run kvctl cluster "
-          + "upgrade", outcome: .notApplied, retryable: false)
-    }
     let result = store.apply(
       Command(operation).encoded()[...], at: store.appliedIndex.next, time: .zero)
     if case .refused(let rejection) = result.outcome { throw ClientError(rejection) }
@@ -58,8 +50,7 @@ struct ScratchStore {
     case .define(let new, _):
       let old = store.services.entries[try new.stored().address]?.service
       let service = try new.keepingDrains(of: old.map { .init($0) } ?? new).stored()
-      return .service(
-        level < .addressConditions ? .define(service) : .redefine(service, ifVersion: nil))
+      return .service(.redefine(service, ifVersion: nil))
     case .removeAddress(let address):
       return .service(.remove(try ServiceAddressDefinition(address).stored().address))
     case .addRole(let name): return .rights([.addRole(name)])

@@ -71,16 +71,9 @@ package struct EtcdImporter: Sendable {
     let raised = Self.revision(above: newest)
     let check = ImportOriginCheck(source: source, client: client)
     let own = overwrites ? [] : try await check.run(at: newest, raisingTo: raised)
-    let keepsOrigins = try await client.status().level >= FeatureLevel(4)
     writer = ImportWriter(
       client: client, leases: LeaseMirror(source, client, replacesConflicts: prunes),
-      keepsOrigins: keepsOrigins, protectedKeys: own)
-    if !keepsOrigins {
-      monitor.warn(
-        "below feature level 4, imported keys lose their creation order, so a client waiting "
-          + "for a lock can become its holder; to preserve the order, run `kvctl cluster "
-          + "upgrade` and repeat the import")
-    }
+      protectedKeys: own)
     try await client.raiseRevision(to: raised)
   }
 

@@ -8,9 +8,6 @@ internal import RaftTypes
 struct ImportWriter: Sendable {
   let client: KeyValueClient
   let leases: LeaseMirror
-  /// Whether the destination cluster supports importing keys with their original create revisions
-  /// and versions. This depends on its feature level.
-  let keepsOrigins: Bool
   /// The destination's own keys, which the source must not begin to change.
   let protectedKeys: Set<Bytes>
 
@@ -79,7 +76,7 @@ struct ImportWriter: Sendable {
   }
 
   private func origin(of item: EtcdClusterReader.KeyValuePair) -> ImportedKeyMetadata? {
-    guard keepsOrigins, item.createRevision > 1, item.version > 0 else { return nil }
+    guard item.createRevision > 1, item.version > 0 else { return nil }
     return ImportedKeyMetadata(createRevision: Revision(item.createRevision), version: item.version)
   }
 }

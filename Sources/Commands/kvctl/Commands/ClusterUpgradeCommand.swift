@@ -31,14 +31,7 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
     let client = try KeyValueClient(connection.configuration(dialer: Dialer()))
     let before = try await client.status()
     if force { try confirm(before) }
-    let level: FeatureLevel
-    do {
-      level = try await client.upgrade(force: force && before.newestLevel >= .durationUnits)
-    } catch {
-      // The first release has no feature levels, and no route for them.
-      guard error.code == .notFound else { throw error }
-      level = before.level
-    }
+    let level = try await client.upgrade(force: force && before.newestLevel >= .durationUnits)
     // An old leader reports success, because it knows no later level.
     if level < .newest {
       let advice =

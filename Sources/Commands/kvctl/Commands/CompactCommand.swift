@@ -64,14 +64,13 @@ struct CompactCommand: AsyncParsableCommand {
         ? #"{"oldest":\#(oldest.number)}"# : "history begins at revision \(oldest.number)")
   }
 
-  /// Whether the leader is still at its memory limit after it had time to free the history. False
-  /// below feature level 3, which cannot raise the revision.
+  /// Whether the leader is still at its memory limit after it had time to free the history.
   private static func staysAtMemoryLimit(_ client: KeyValueClient) async throws -> Bool {
     let deadline = ContinuousClock.now + Limits.memoryReleaseWait
     while true {
       let status = try await client.status()
       let isFull = status.nodes.contains { $0.role == .leader && $0.has(.memoryFull) }
-      guard isFull, status.level >= FeatureLevel(3) else { return false }
+      guard isFull else { return false }
       guard ContinuousClock.now < deadline else { return true }
       try await Task.sleep(for: .milliseconds(250))
     }
@@ -95,9 +94,9 @@ struct CompactCommand: AsyncParsableCommand {
       try await client.compact(before: wanted)
       return wanted
     } catch {
-      // As in earlier releases, a history that is short enough requires no permission.
+      // A history that is short enough requires no permission.
       if error.code == .permissionDenied, wanted == present { return present }
-      // A node of the first release names its oldest revision only in the error.
+      // Another compaction may have gone further in the meantime.
       guard error.code == .compacted, let oldest = try await client.node().oldestRevision else {
         throw error
       }

@@ -35,10 +35,8 @@ struct PutCommand: AsyncParsableCommand {
       If the response is lost, the write is retried with the same idempotency key and applied \
       only once.
 
-      This needs cluster feature level 2 (see kvctl cluster upgrade) and room in the cluster's \
-      table of such keys. Otherwise put fails and reports that the outcome is unknown, unless you \
-      pass --resend to retry anyway.
-
+      That needs room in the cluster's table of such keys. Otherwise put fails and reports that \
+      the outcome is unknown, unless you pass --resend to retry anyway.
       With --resend, a stalled node may still apply the first attempt later and overwrite a newer \
       value. Use it only if no other client writes the key until every contacted node is running \
       again.
@@ -61,7 +59,7 @@ struct PutCommand: AsyncParsableCommand {
   var lock: LockTokenArgument?
   @Flag(help: "Also print the previous value.")
   var prev = false
-  @Flag(help: "Retry after a lost response, even below feature level 2.")
+  @Flag(help: "Retry after a lost response, even without an idempotency key.")
   var resend = false
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions

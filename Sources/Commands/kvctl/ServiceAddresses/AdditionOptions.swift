@@ -24,22 +24,13 @@ struct AdditionOptions: ParsableArguments {
     _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
   ) async throws -> ServiceAddressDefinition {
     var stored = try plan(nil)
-    var entry: ServiceAddressList.Address?
-    // An older server lists a removed address as moving until its holder has released it.
-    _ = try await ServiceAddressPoller(client, connection.timeout).until { list in
-      entry = list.addresses.first { $0.address == address && !$0.isBeingRemoved }
-      return entry?.version != nil || entry?.isMoving != true
-    }
-    if let entry, entry.definition == nil {
-      // The server is too old to report definitions.
-      try await client.defineServiceAddress(stored.definition, ifUnknown: .sendAgain)
-    } else {
-      try await client.updateServiceAddress(address, creating: true) { current in
-        stored = try plan(entry == nil && current == .init(address) ? nil : current)
-        _ = try stored.definition.canonical()
-        if !yes { try confirm(stored) }
-        current = stored.definition
-      }
+    let list = try await client.serviceAddresses()
+    let isNew = !list.addresses.contains { $0.address == address && !$0.isBeingRemoved }
+    try await client.updateServiceAddress(address, creating: true) { current in
+      stored = try plan(isNew && current == .init(address) ? nil : current)
+      _ = try stored.definition.canonical()
+      if !yes { try confirm(stored) }
+      current = stored.definition
     }
     if !stored.replaced.isEmpty {
       Terminal.printError("replaced \(stored.replaced.joined(separator: "; ")); \(stored.advice)")

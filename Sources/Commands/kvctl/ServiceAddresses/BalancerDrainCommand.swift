@@ -25,18 +25,8 @@ struct BalancerDrainCommand: AsyncParsableCommand {
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
     let list = try await client.serviceAddresses()
-    let hasLevel5 = try await client.status().level >= .addressConditions
     let found = try await target.change(in: list, client) { $0.drain(target.backend) }
-    if !hasLevel5 {
-      Terminal.printError("warning: below feature level 5, undrain restores the weight as 1")
-    }
-    guard wait || waitTimeout != nil else { return }
-    guard hasLevel5 else {
-      throw CommandFailure(
-        "\(target.backend) is drained, but counting its connections needs feature level 5; see "
-          + "kvctl cluster upgrade")
-    }
-    try await waitUntilIdle(found, client)
+    if wait || waitTimeout != nil { try await waitUntilIdle(found, client) }
   }
 
   private func waitUntilIdle(_ found: [BalancerSelection], _ client: KeyValueClient) async throws {

@@ -21,7 +21,6 @@ struct BalancerReport {
 
   private var name: String { balancer.name ?? address.name }
 
-  /// Nil for an older server.
   private var status: ServiceAddressList.Balancer? {
     address.balancers.first { $0.listener == balancer.listener }
   }

@@ -56,7 +56,7 @@ extension ServiceAddressList {
     let standbys = condition.standbys.map { "\($0.number)" }.joined(separator: ",")
     let state = condition.state.rawValue
     let parts =
-      ReleasedRemarks.detail(ofAddressProblem: condition.problem).map { ["\(state) \($0)"] }
+      StatusPhrase.detail(ofAddressProblem: condition.problem).map { ["\(state) \($0)"] }
       ?? [state, condition.problem]
     return (parts + [standbys.isEmpty ? "" : "standby \(standbys)"])
       .filter { !$0.isEmpty }.joined(separator: "; ")

@@ -4,8 +4,8 @@ internal import KeyValueClient
 internal import RaftTypes
 
 extension MergedClusterStatus {
-  /// Lists the service addresses if the status lacks them, as from a server below feature level 6,
-  /// or if a new leader is still waiting for their reports.
+  /// Lists the service addresses if the status lacks them because the leader's report was late, or
+  /// if a new leader is still waiting for their reports.
   /// - Parameter isRequired: if false, the leader's conditions are enough should the request fail.
   mutating func completeAddresses(
     isRequired: Bool, by connection: ConnectionOptions, timeout: Duration, dialer: Dialer
@@ -14,7 +14,7 @@ extension MergedClusterStatus {
       $0.has(.addressDown) || $0.has(.addressUnknown) || $0.has(.addressNoFailover)
     }
     let isNeeded = status.addresses?.contains { $0.state == .unknown } ?? (isRequired || isAbridged)
-    guard let leader = status.leader, status.level > .first, isNeeded else { return }
+    guard let leader = status.leader, isNeeded else { return }
     // The configured endpoints may begin with the node that has just failed.
     let endpoint = await endpoint(of: leader, within: timeout, dialer: dialer)
     do {

@@ -19,8 +19,7 @@ struct BalancerRelay: Sendable {
   /// - Parameter sender: this node for an update of its own host.
   mutating func handle(_ update: BalancerUpdate, from sender: NodeID, _ node: inout ReplicaState) {
     // A deposed holder's flows would replace those of its successor.
-    guard node.store.level >= .addressConditions,
-      let entry = node.store.services.entries[update.address],
+    guard let entry = node.store.services.entries[update.address],
       entry.hold?.number == update.assignment, entry.hold?.node == sender
     else { return }
     var isStatus = false

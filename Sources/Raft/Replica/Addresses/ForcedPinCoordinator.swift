@@ -147,8 +147,10 @@ struct ForcedPinCoordinator: Sendable {
     if isPinned {
       if let error = node.supersededError { throw error }
       guard !node.isRemoved else { throw .notMember }
-      guard preview.level >= .addressConditions else {
-        throw .badRequest("a pin needs feature level 5; restore the quorum, or see `kvctl recover`")
+      guard preview.level >= .oldestLive else {
+        throw .badRequest(
+          "the data is at feature \(preview.level), and only a quorum can raise it far enough for "
+            + "a pin; restore the quorum, or see `kvctl recover`")
       }
       guard node.settings.servesAddresses, service.allows(id) else {
         throw .badRequest(

@@ -23,7 +23,7 @@ struct PathController: Sendable {
   mutating func reconcile(
     _ vip: VIPController, _ services: ServiceAddressController, _ node: inout ReplicaState
   ) -> Bool {
-    guard node.store.level >= .pathProbes else { return false }
+    guard node.isLive else { return false }
     let subject =
       vip.isOnInterface
       ? PathMonitor.Subject(holder: node.core.leader, assignment: node.core.term.number) : nil

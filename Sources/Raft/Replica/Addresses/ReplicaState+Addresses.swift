@@ -20,12 +20,9 @@ extension ReplicaState {
       guard let contact = leadership.progress[member]?.contact else { return member == settings.id }
       return now < contact + settings.consensus.electionMost
     }
-    for (peer, progress) in leadership.progress where peer != settings.id {
-      view.replicated[peer] = progress.match
-    }
     // A leader in between, including this node, may have had later evidence.
     if leaderContact?.term == precedingTerm { view.previousLeader = leaderContact }
-    if store.level >= .outageHistory { view.leaderlessSince = leaderLoss.time(before: core.term) }
+    view.leaderlessSince = leaderLoss.time(before: core.term)
     return view
   }
 

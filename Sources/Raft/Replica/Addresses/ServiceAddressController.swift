@@ -17,7 +17,6 @@ struct ServiceAddressController: Sendable {
   private var firstLeader: AddressClusterView.FirstLeader?
   /// The hash of the address table when it was last processed.
   private var knownTableHash: UInt64?
-  private var knownLevel = FeatureLevel.first
   private var knownLeader: NodeID?
   private var knownLeaderSince = Instant(nanoseconds: 0)
   /// An upper bound on the log indexes of the address assignments that this node has proposed so
@@ -45,18 +44,18 @@ struct ServiceAddressController: Sendable {
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
     let next = min(
       scheduler.nextDeadline, forcedPins.nextDeadline,
-      holder.nextDeadline(hasLeader: node.core.leader != nil))
+      holder.nextDeadline(hasLeader: node.core.leader != nil && node.isLive))
     guard let end = handover?.deadline, end > node.now else { return next }
     return min(next, end)
   }
 
   /// - Returns: Whether requests or proposals may have been queued.
   mutating func reconcile(
-    _ requests: inout ClientRequestCoordinator, _ peers: PeerTracker, _ node: inout ReplicaState
+    _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
   ) -> Bool {
     if firstLeader == nil { firstLeader = node.currentLeaderAsFirst }
     if forcedPins.reconcile(&requests, &holder, &node) { knownTableHash = nil }
-    guard node.store.level > .first || forcedPins.hasDefinitions || isInUse else { return false }
+    guard node.isLive || forcedPins.hasDefinitions || isInUse else { return false }
     if node.isLeaving, handover == nil {
       handover = holder.beginHandover(at: node.now)
       updateHandover(&node)
@@ -66,25 +65,21 @@ struct ServiceAddressController: Sendable {
     if handover != nil, node.core.leader == nil || isYielding(node) { handover?.forgetRenewals() }
     commits.reconcile(&node)
     node.effects.services += holder.reconcile(at: node.now)
-    reportHealth(&requests, peers, &node)
+    reportHealth(&requests, &node)
     assign(&node)
     return true
   }
 
   private mutating func syncTable(_ node: inout ReplicaState) {
-    guard knownTableHash != node.store.servicesHash || knownLevel != node.store.level else {
-      return
-    }
+    guard knownTableHash != node.store.servicesHash else { return }
     let table = node.store.services
     knownTableHash = table.stateHash
     updateHandover(&node)
     commits.notifyOfAppliedEntries(&node)
-    knownLevel = node.store.level
     let entries = table.entries.values
     let local = forcedPins.entries(of: table)
     // The leader sometimes waits for every member, including those that serve no addresses.
-    let reported = node.settings.servesAddresses || knownLevel >= .addressConditions ? local : []
-    holder.update(reported, at: node.now)
+    holder.update(local, at: node.now)
     scheduler.update(entries, index: node.store.appliedIndex, at: node.now)
     balancers.retain(table)
     moves.update(entries, isReplay: node.isReplayingLog)
@@ -163,7 +158,7 @@ struct ServiceAddressController: Sendable {
     if all.count > 3 {
       shown.append((.addressNoFailover, "\(all.count - 3) more problems with service addresses"))
     }
-    let suffix = ReleasedRemarks.addressSuffix
+    let suffix = ": see kvctl address ls"
     return shown.map { code, text in
       NodeCondition(
         code, "reports \(text)".clipped(to: Limits.warningBytes - suffix.utf8.count) + suffix)
@@ -249,9 +244,9 @@ struct ServiceAddressController: Sendable {
   /// Sends this node's health report to the leader. The response renews this node's leases on its
   /// service addresses.
   private mutating func reportHealth(
-    _ requests: inout ClientRequestCoordinator, _ peers: PeerTracker, _ node: inout ReplicaState
+    _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
   ) {
-    guard let leader = node.core.leader else { return }
+    guard let leader = node.core.leader, node.isLive else { return }
     if leader != knownLeader {
       // The leader changed, so cancel any health report sent to the old leader and report to the
       // new one right away. This node could not renew its address leases during the election, so
@@ -261,10 +256,8 @@ struct ServiceAddressController: Sendable {
       if requests.cancelOwnCalls(newLeader: leader) { holder.handleResponse(nil, at: node.now) }
       holder.reportSoon(at: node.now)
     }
-    let report = holder.takeDueReport(
-      level: node.store.level, leaderLevel: node.core.isLeader ? .newest : peers.level(of: leader),
-      applied: node.store.appliedIndex, at: node.now)
-    guard let report else { return }
+    let applied = node.store.appliedIndex
+    guard let report = holder.takeDueReport(applied: applied, at: node.now) else { return }
     let call = ClientCall(
       .services(.report(report)),
       timeoutMilliseconds: UInt32(clamping: node.settings.consensus.electionMost.milliseconds),
@@ -319,9 +312,6 @@ struct ServiceAddressController: Sendable {
     switch (query, origin) {
     case (.overview, _):
       let overview = scheduler.overview(table.entries.values, node.addressClusterView, at: node.now)
-      if case .peer = origin, node.store.level < .addressConditions {
-        return .services(.overview(overview.belowLevel5))
-      }
       return .services(.overview(balancers.complete(overview, at: node.now)))
     case (.forcePin, _): return .failed(.badRequest("a forced pin is never forwarded"))
     case (.report, .local): return .services(.allowed([]))

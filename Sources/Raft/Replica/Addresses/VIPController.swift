@@ -95,8 +95,8 @@ struct VIPController: Sendable {
       probed = term
       node.effects.address.append(.probe)
     }
-    guard case .leader(let leadership) = node.core.role,
-      node.store.appliedIndex >= leadership.termStart, term > relinquished ?? .zero
+    guard case .leader(let leadership) = node.core.role, node.isEstablishedLeader,
+      term > relinquished ?? .zero
     else { return }
     var from = Instant(nanoseconds: 0)
     if leasePolicy.waitsForPreviousHolder {
@@ -177,12 +177,11 @@ struct VIPController: Sendable {
 
   /// Nil unless the previous leader was also the last holder, and did not log its release.
   private func failoverRecord(_ node: inout ReplicaState) -> VIPFailoverRecord? {
-    guard node.store.level >= .addressConditions,
-      let last = node.store.addresses.entries.last(where: { $0.heldAt != nil }),
+    guard let last = node.store.addresses.entries.last(where: { $0.heldAt != nil }),
       last.releasedAt == nil
     else { return nil }
     let contact = node.leaderContact.flatMap { $0.term == last.term ? $0.at : nil }
-    let isPredecessor = node.store.level >= .outageHistory && last.term == node.precedingTerm
+    let isPredecessor = last.term == node.precedingTerm
     let end = isPredecessor ? node.leaderLoss.time(before: node.core.term) : contact
     return end.map { VIPFailoverRecord(downtime: node.now.since($0)) }
   }
@@ -212,7 +211,8 @@ struct VIPController: Sendable {
   func condition(_ addressProblem: String?, at now: Instant) -> NodeCondition? {
     guard leasePolicy != nil else { return nil }
     if isHeld, let addressProblem = addressProblem ?? outage {
-      return NodeCondition(.vipBlocked, "\(ReleasedRemarks.vipBlockedPrefix): \(addressProblem)")
+      return NodeCondition(
+        .vipBlocked, "holds the VIP, but cannot serve clients on it: \(addressProblem)")
     }
     if isHeld, let reason = unverifiedReason {
       return NodeCondition(

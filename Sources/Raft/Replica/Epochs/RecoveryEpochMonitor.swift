@@ -133,7 +133,7 @@ package struct RecoveryEpochMonitor: Sendable {
     let subject =
       report.source == .incoming
       ? "was contacted by node \(number) at \(report.address)"
-      : "\(ReleasedRemarks.rejectedPrefix) node \(number)"
+      : "\(StatusPhrase.rejected) node \(number)"
     let fact = "\(subject): it is in recovery \(other.epochText)"
     guard state(of: other) != .dismissed else {
       return "\(fact), which was dismissed; rejoin that node, or run kvctl member remove \(number)"

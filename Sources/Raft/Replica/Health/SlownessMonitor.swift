@@ -16,7 +16,7 @@ struct SlownessMonitor: Sendable {
   private(set) var nextDeadline: Instant
   private(set) var handovers: UInt64 = 0
   private var nextRound: Instant
-  /// A probe proves that the cluster has their level. A node that restarts without contact to the
+  /// A probe proves that the cluster is live. A node that restarts without contact to the
   /// leader does not learn that from its log, and the others need its report to find a fast quorum.
   private var hasReceivedProbe = false
   /// The fastest link between voters. It outlasts a failure that leaves only one link.
@@ -52,7 +52,7 @@ struct SlownessMonitor: Sendable {
     nextDeadline = node.now + random.span(from: .milliseconds(100), to: .milliseconds(300))
     guard node.now >= nextRound else { return }
     nextRound = max(nextRound + Limits.healthRound, node.now + Limits.healthRound / 2)
-    let isEnabled = hasReceivedProbe || node.store.level >= .peerProbes
+    let isEnabled = hasReceivedProbe || node.isLive
     let peers = isEnabled && !node.core.isSuspended ? node.otherMembers : []
     links = SortedMap(peers.map { ($0, links[$0] ?? LinkMonitor()) })
     let voters = peers.filter { node.core.membership?.isVoter($0) == true }

@@ -4,8 +4,8 @@ internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 
-/// Proposes the leader's periodic log entries, which expire leases, compact the history, or only
-/// carry a timestamp that advances the store's time.
+/// Proposes the leader's own log entries, which raise the level of old data, expire leases, compact
+/// the history, or only carry a timestamp that advances the store's time.
 struct StoreMaintenance: Sendable {
   private var history: CompactionScheduler
   private var leaseClock = LeaseClock()
@@ -25,7 +25,11 @@ struct StoreMaintenance: Sendable {
       revision: node.store.revision, oldest: node.store.oldestRevision, at: node.now)
     expireLeases(&node)
     guard mayPropose(&node) else { return }
-    if let revision = history.compaction(
+    if !node.isLive {
+      guard isIdle(&node) else { return }
+      node.queue.proposals.append(
+        Proposal(ticket: ReplicaState.internalRequestID, payload: .level(.oldestLive)))
+    } else if let revision = history.compaction(
       revision: node.store.revision, oldest: node.store.oldestRevision, at: node.now)
     {
       node.propose(.compact(revision))
@@ -75,9 +79,15 @@ struct StoreMaintenance: Sendable {
     node.core.takesProposals
   }
 
+  /// Whether the whole log is applied. On a leader, that includes the first entry of its term.
+  private func isIdle(_ node: inout ReplicaState) -> Bool {
+    node.core.log.last.index == node.store.appliedIndex
+  }
+
   func nextDeadline(_ node: inout ReplicaState) -> Instant {
     guard node.core.isLeader else { return .distantFuture }
     guard mayPropose(&node) else { return leaseClock.nextDeadline }
+    guard node.isLive else { return isIdle(&node) ? node.now : .distantFuture }
     return min(
       nextExpiry(&node), leaseClock.nextDeadline,
       history.nextDeadline(revision: node.store.revision, oldest: node.store.oldestRevision))
@@ -87,9 +97,7 @@ struct StoreMaintenance: Sendable {
   /// The store learns the time only from the timestamps of applied entries. Any entry will do, so
   /// none is needed while another is waiting to be applied.
   private func nextExpiry(_ node: inout ReplicaState) -> Instant {
-    guard let due = node.store.nextDue, node.core.log.last.index == node.store.appliedIndex else {
-      return .distantFuture
-    }
+    guard let due = node.store.nextDue, isIdle(&node) else { return .distantFuture }
     return lastApplied + .milliseconds(due.milliseconds - node.store.appliedTime.milliseconds)
   }
 }

@@ -47,8 +47,7 @@ struct ClusterStatusCollector: Sendable {
   /// Sends a status request to every other member.
   /// - Returns: Whether the status is already complete, because there are no other members.
   mutating func begin(
-    _ requestID: RequestID, id: UInt64, _ own: NodeStatusReport, _ peers: PeerTracker,
-    _ node: inout ReplicaState
+    _ requestID: RequestID, id: UInt64, _ own: NodeStatusReport, _ node: inout ReplicaState
   ) -> Bool {
     lastSequence += 1
     deadlines[lastSequence] = (requestID, node.now + node.settings.statusTimeout)
@@ -57,14 +56,8 @@ struct ClusterStatusCollector: Sendable {
     pending[requestID] = PendingRequest(
       sequence: lastSequence, wallClock: node.wallClock,
       reports: SortedMap([(node.settings.id, own)]))
-    for peer in node.otherMembers {
-      // A restarted node learns the cluster's level only from a leader. Without one, it needs the
-      // conditions that explain why none is elected, so it asks each peer for all that it supports.
-      let supported = node.core.leader == nil ? peers.level(of: peer) : .first
-      let query = NodeStatusReport.query(
-        at: supported >= .nodeConditions ? supported : node.store.level)
-      node.send(.statusRequest(PeerRPCMessage(id: id, bytes: query)), to: peer)
-    }
+    let request = PeerRPCMessage(id: id, bytes: NodeStatusReport.query)
+    for peer in node.otherMembers { node.send(.statusRequest(request), to: peer) }
     return node.otherMembers.isEmpty
   }
 
@@ -129,10 +122,7 @@ struct ClusterStatusCollector: Sendable {
       // Do not count a voter in an older term. It may have restarted from an old copy of its data
       // directory without the leader having detected that yet.
       guard report.status.term >= leader.status.term else { return false }
-      // A leader running the first release does not report `upToDateVoters`. In that case, count
-      // the voters that have all committed entries.
-      return leader.upToDateVoters?.contains(voter)
-        ?? (report.status.lastIndex >= leader.status.commitIndex)
+      return leader.upToDateVoters.contains(voter)
     }
   }
 
@@ -165,14 +155,23 @@ struct ClusterStatusCollector: Sendable {
   private func ownConditions(_ node: ReplicaState) -> [NodeCondition] {
     var found: [NodeCondition] = []
     func add(_ code: HealthCode, _ message: String) { found.append(NodeCondition(code, message)) }
-    if node.diskIsFull { add(.diskFull, ReleasedRemarks.diskFull + node.diskShortage.explanation) }
-    if node.diskIsHung, !node.diskIsFull { add(.diskHung, ReleasedRemarks.diskHung) }
-    if node.hasSnapshotFailed {
-      let cause = node.snapshotShortage?.explanation ?? ""
-      add(.snapshotFailed, ReleasedRemarks.snapshotFailed + cause)
+    if node.awaitsUpgrade { add(.levelTooLow, node.store.level.upgradeDemand) }
+    if node.diskIsFull {
+      let cause = node.diskShortage.explanation
+      add(.diskFull, "has a full disk, and rejects writes while it leads\(cause)")
+    } else if node.diskIsHung {
+      add(.diskHung, "has a disk that does not respond; check the storage device")
     }
-    if node.isMemoryLow { add(.memoryFull, ReleasedRemarks.memoryFull) }
-    let corrupt = ReleasedRemarks.corruptLogPrefix
+    if node.hasSnapshotFailed {
+      add(
+        .snapshotFailed,
+        "could not write its latest snapshot; check its log and its free disk space"
+          + (node.snapshotShortage?.explanation ?? ""))
+    }
+    if node.isMemoryLow {
+      add(.memoryFull, "is at its memory.limit, and rejects puts while it leads")
+    }
+    let corrupt = StatusPhrase.corruptLog
     if let index = node.core.log.faulty.first {
       add(
         .logCorrupt,
@@ -189,8 +188,8 @@ struct ClusterStatusCollector: Sendable {
     if let bound = backupComparison.rollback, node.store.revision < bound {
       add(
         .rolledBack,
-        "\(ReleasedRemarks.rolledBackPrefix), as after a rollback of its disks; revisions below "
-          + "\(bound.number) may be issued twice: run kvctl cluster raise-revision")
+        "has backups of writes that the cluster has lost, as after a rollback of its disks; "
+          + "revisions below \(bound.number) may be issued twice: run kvctl cluster raise-revision")
     }
     if let backupError { add(.backupFailing, "has a backup problem: \(backupError.prefix(200))") }
     let id = node.settings.id

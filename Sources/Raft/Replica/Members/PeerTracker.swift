@@ -78,12 +78,9 @@ struct PeerTracker: Sendable {
     node.effects.peers = PeerSet(members: members, configuration: index, level: current.level)
   }
 
-  /// The highest level that the peer is known to support.
-  func level(of peer: NodeID) -> FeatureLevel { levels[peer] ?? .first }
-
   /// The members that are not known to support `level`.
   func nodes(below level: FeatureLevel, _ node: inout ReplicaState) -> [NodeID] {
-    node.otherMembers.filter { levels[$0] ?? .first < level }
+    node.otherMembers.filter { levels[$0] ?? .oldestLive < level }
   }
 
   /// Raises the cluster's feature level to finish a rolling upgrade. Fails the request unless every
@@ -108,6 +105,14 @@ struct PeerTracker: Sendable {
         + "remove the failed ones"
       requests.fail(requestID, .badRequest(message), &node)
     }
+  }
+}
+
+extension FeatureLevel {
+  /// Completes a sentence about a node whose cluster is at this level, below `oldestLive`.
+  package var upgradeDemand: String {
+    "serves only from feature \(Self.oldestLive), and the cluster is at \(self); run kvctl cluster "
+      + "upgrade"
   }
 }
 

@@ -41,10 +41,7 @@ struct SuccessionMonitor: Sendable {
   mutating func receive(_ report: NodeStatusReport, _ node: inout ReplicaState) {
     lastReports[report.status.id] = node.now
     guard report.status.role == .leader, report.status.term >= node.core.term else { return }
-    // The first release does not report which voters are up to date.
-    if node.areOthersQuorum({ report.upToDateVoters?.contains($0) ?? true }) {
-      haveOthersCommitted = true
-    }
+    if node.areOthersQuorum(report.upToDateVoters.contains) { haveOthersCommitted = true }
   }
 }
 

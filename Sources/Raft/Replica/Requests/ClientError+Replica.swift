@@ -89,14 +89,14 @@ extension ClientError {
         + "disk space if needed", outcome: .notApplied, retryable: false)
   }
 
-  static func memoryFull(at level: FeatureLevel) -> Self {
-    // Report `diskFull` instead while the cluster is at feature level 1, because binaries of that
-    // level do not recognize `memoryFull`.
-    ClientError(
-      level > .first ? .memoryFull : .diskFull,
-      "the leader has reached its memory.limit: delete keys and compact their history (kvctl "
-        + "compact --keep 1), or raise the limit; reads and deletions still work",
-      outcome: .notApplied, retryable: false)
+  static let memoryFull = ClientError(
+    .memoryFull,
+    "the leader has reached its memory.limit: delete keys and compact their history (kvctl "
+      + "compact --keep 1), or raise the limit; reads and deletions still work",
+    outcome: .notApplied, retryable: false)
+
+  static func upgradeRequired(from level: FeatureLevel) -> Self {
+    transient(.starting, "this node \(level.upgradeDemand)")
   }
 
   static let heavyUser = ClientError(

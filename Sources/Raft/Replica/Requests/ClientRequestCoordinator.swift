@@ -95,6 +95,7 @@ struct ClientRequestCoordinator: Sendable {
     if call.call.caller != nil, call.mustWaitForTermStart(&node) {
       return hold(requestID, &node)
     }
+    if !node.isLive, call.needsLiveLevel { return enqueue(requestID, &node) }
     if node.store.asksWhoCalls, let denial = call.denial(&node) {
       return fail(requestID, ClientError(denial), &node)
     }
@@ -132,6 +133,7 @@ struct ClientRequestCoordinator: Sendable {
       calls.move(requestID, to: .proposed)
       node.queue.inputs.append(.changeMembership(change, requestID))
     case .raiseLevel(let level) where node.core.isLeader:
+      guard node.isEstablishedLeader else { return hold(requestID, &node) }
       calls.move(requestID, to: .proposed)
       delegatedWork.append(.level(requestID, level))
     case .write, .membership, .services, .takeSnapshot, .transferLeadership, .changeMembership,
@@ -144,9 +146,8 @@ struct ClientRequestCoordinator: Sendable {
   private mutating func admit(
     _ requestID: RequestID, _ call: InFlightCall, of pipeline: UInt64, _ node: inout ReplicaState
   ) -> Bool {
-    let isOrdered =
-      call.isWrite && (node.core.isLeader || node.store.level >= ForwardedWriteID.level)
-    switch pipelines.admit(requestID, of: pipeline, orderedIn: isOrdered ? node.core.term : nil) {
+    let term = call.isWrite ? node.core.term : nil
+    switch pipelines.admit(requestID, of: pipeline, orderedIn: term) {
     case .send: return true
     case .overtaken: fail(requestID, .overtaken, &node)
     case .wait:
@@ -221,10 +222,7 @@ struct ClientRequestCoordinator: Sendable {
       let response = node.response(to: command, by: call.call.caller, rejectedWith: error)
       return finish(requestID, response, &node)
     }
-    var signed = command
-    if let caller = call.call.caller, node.mayLogCaller(of: command) {
-      signed = Command.signed(command, by: caller)
-    }
+    let signed = call.call.caller.map { Command.signed(command, by: $0) } ?? command
     calls.move(requestID, to: .proposed)
     node.queue.proposals.append(Proposal(ticket: requestID, payload: .command(signed)))
   }
@@ -243,7 +241,12 @@ struct ClientRequestCoordinator: Sendable {
     if forwarder.hasTrackedWrites {
       for resolution in forwarder.settle(entry, result, &node) { apply(resolution, &node) }
     }
-    if !queued.isEmpty, case .termStart = entry.payload { retrySoon(&node) }
+    if !queued.isEmpty {
+      switch entry.payload {
+      case .termStart, .level: retrySoon(&node)
+      case .command, .genesis, .membership, .address, .snapshotMark: break
+      }
+    }
     guard !writes.isEmpty else { return }
     var lost: [RequestID] = []
     var applied: RequestID?
@@ -604,6 +607,10 @@ struct ClientRequestCoordinator: Sendable {
     var error = error
     if error.code == .noQuorum, error.outcome == .notApplied, node.isRemoved {
       error = .notMember
+    } else if error == .noQuorum, node.awaitsUpgrade {
+      error = .upgradeRequired(from: node.store.level)
+    } else if error == .noQuorum, !node.isLive, node.core.leader != nil, !node.core.isLeader {
+      error = .replayingLog
     } else if error == .noQuorum, node.readFloor.index == nil, calls[requestID]?.isStaleRead == true
     {
       error = .staleStateWithoutLeader

@@ -169,24 +169,25 @@ struct InFlightCall: Sendable {
   }
 
   /// Whether a new leader must delay this call until it has applied an entry of its own term.
-  /// Before that, its feature level and permissions may be stale, so it could log a write without
-  /// the caller's identity or honor a revoked permission.
+  /// Before that, it could honor a revoked permission. A write is checked when it is applied.
   func mustWaitForTermStart(_ node: inout ReplicaState) -> Bool {
-    let needsState =
-      switch call.request {
-      case .write(let command): !node.mayLogCaller(of: command)
-      case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel: true
-      case .read, .examine, .watch, .awaitChange, .services, .clusterStatus, .membership: false
-      }
-    return needsState && node.core.isLeader && !node.hasAppliedInTerm
+    switch call.request {
+    case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel:
+      node.core.isLeader && !node.hasAppliedInTerm
+    case .write, .read, .examine, .watch, .awaitChange, .services, .clusterStatus, .membership:
+      false
+    }
   }
-}
 
-extension ReplicaState {
-  /// Whether the feature level is known to allow a caller in `command`. A `ForwardedWriteID` proves
-  /// that it does, even if this node has yet to apply the level.
-  func mayLogCaller(of command: Bytes) -> Bool {
-    store.level > FeatureLevel(2) || Command.isForwarded(command)
+  /// Whether the call or its response has a form that the levels of old data lack.
+  var needsLiveLevel: Bool {
+    switch call.request {
+    case .write: readOnly == nil
+    case .services(let request): request == .overview
+    case .read, .examine, .watch, .awaitChange, .clusterStatus, .membership, .takeSnapshot,
+      .transferLeadership, .changeMembership, .raiseLevel:
+      false
+    }
   }
 }
 

@@ -18,7 +18,7 @@ extension ReplicaState {
       (isMemoryLow || shortage.rejects(caller))
       && !memoryReserve.admit(command.count, for: caller, reserve: settings.limits.memoryReserve)
     shortage.count(command.count, from: caller, isRejected: isRejected)
-    return !isRejected ? nil : isMemoryLow ? .memoryFull(at: store.level) : .heavyUser
+    return !isRejected ? nil : isMemoryLow ? .memoryFull : .heavyUser
   }
 
   /// The response to a write for which there is no room. If it is a retry, `error` would wrongly
@@ -28,7 +28,7 @@ extension ReplicaState {
   {
     guard var command = try? Command(decoding: bytes), command.key != nil || command.stamp != nil
     else { return .failed(error) }
-    command.caller = store.level > FeatureLevel(2) ? caller : nil
+    command.caller = caller
     switch hasCurrentState ? store.earlierAttempt(of: command) : .unknown {
     case .applied(let result): return .written(result)
     case .notApplied: guard mayApplyEarlierAttempt(of: command) else { return .failed(error) }

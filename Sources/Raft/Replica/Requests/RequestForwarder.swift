@@ -9,7 +9,7 @@ internal import VirtualIP
 
 /// Forwards calls to the leader and determines their outcome (decision 75).
 ///
-/// From feature level 5 a write is tracked: its entry has a `ForwardedWriteID`. If no response
+/// A write is tracked: its entry has a `ForwardedWriteID`. If no response
 /// arrives, the log decides. Either this node applies the entry, or it first applies an entry of a
 /// later term or a later write of its own. `ForwardedWriteFilter` then guarantees that the write
 /// will never be applied, so it can be resent.
@@ -64,7 +64,7 @@ struct RequestForwarder: Sendable {
   {
     lastSequence += 1
     var (call, tracking) = (call, ForwardingAttempts.Tracking.untracked)
-    if node.store.level >= ForwardedWriteID.level, case .write(let command) = call.request {
+    if case .write(let command) = call.request {
       let id = ForwardedWriteID(
         node: node.settings.id, run: run, term: node.core.term, sequence: lastSequence)
       if let identified = Command.forwarded(command, as: id) {
@@ -122,9 +122,6 @@ struct RequestForwarder: Sendable {
     case .failed(let error) where error.needsAnotherLeader: return retry(attempt, &node)
     case .written where reply.stamp.index > newestRelayed?.index ?? .zero:
       newestRelayed = reply.stamp
-    case .services(.overview(let overview)):
-      let completed = overview.withConditions(node.settings.addressTiming)
-      reply = ClientReply(stamp: reply.stamp, body: .services(.overview(completed)))
     case _: break
     }
     attempts.remove(attempt.sequence)

@@ -88,6 +88,10 @@ final class ClientAPIBackend: NodeStateSource {
         "this node has not yet applied a log entry from the current leader"
       } else if replica.isReplayingLog {
         "this node has not yet confirmed that its state is as new as before it was started"
+      } else if replica.state.awaitsUpgrade {
+        "this node \(replica.state.store.level.upgradeDemand)"
+      } else if !replica.state.isLive {
+        "the data is at feature \(replica.state.store.level), until a leader has raised it"
       } else {
         ""
       }

@@ -34,15 +34,15 @@ extension MetricsPage {
     let lines = replica.serviceOverview?.lines.filter { !$0.entry.isLeaving } ?? []
     gauge(
       "quoin_service_addresses_down", "Service addresses without a healthy holder. Leader only.",
-      Double(lines.count { $0.condition?.state != .serving }))
+      Double(lines.count { $0.condition.state != .serving }))
     gauge("quoin_service_address_up", "1 while the holder is healthy. Leader only.", lines) {
-      $0.condition?.state == .serving ? 1 : 0
+      $0.condition.state == .serving ? 1 : 0
     }
     gauge("quoin_service_address_holder", "The holder's node ID; 0 if none. Leader only.", lines) {
       Double($0.entry.hold?.node.number ?? 0)
     }
     gauge("quoin_service_address_standbys", "Nodes that could take over. Leader only.", lines) {
-      Double($0.condition?.standbys.count ?? 0)
+      Double($0.condition.standbys.count)
     }
     return lines
   }

@@ -107,7 +107,7 @@ final class ProcessStatusReporter {
       case .refused, .unexpectedPeer, .unreachable: nil
       }
     rejections[peer] = cause.map {
-      NodeCondition(.rejected, "\(ReleasedRemarks.rejectedPrefix) node \(peer.number): \($0)")
+      NodeCondition(.rejected, "\(StatusPhrase.rejected) node \(peer.number): \($0)")
     }
   }
 

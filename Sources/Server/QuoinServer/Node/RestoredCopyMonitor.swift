@@ -54,10 +54,10 @@ final class RestoredCopyMonitor {
     guard case .copy(var withheld) = role else { return nil }
     if store?.services.entries.isEmpty == false { withheld.insert("service addresses", at: 0) }
     guard !withheld.isEmpty else {
-      return NodeCondition(.addressesDisabled, ReleasedRemarks.idleCopy)
+      return NodeCondition(.addressesDisabled, StatusPhrase.idleCopy)
     }
     let list = withheld.joined(separator: ", ")
-    return NodeCondition(.addressesDisabled, "\(ReleasedRemarks.copyPrefix) \(list)")
+    return NodeCondition(.addressesDisabled, "\(StatusPhrase.copy) \(list)")
   }
 
   /// Called once a second.

@@ -22,9 +22,7 @@ final class NodeHostChecker {
     let heartbeat = Duration.nanoseconds(node.settings.consensus.heartbeat.nanoseconds)
     let probes = (membership?.members.values ?? []).filter { $0.id != id }.map { member in
       let areVoters = [id, member.id].allSatisfy { membership?.isVoter($0) == true }
-      return PathProbe(
-        to: member, roundTripLimit: areVoters ? heartbeat : nil,
-        testsMTU: node.store.level >= .nodeConditions)
+      return PathProbe(to: member, roundTripLimit: areVoters ? heartbeat : nil)
     }
     loop.makeFutureWithTask { [nextStart] in
       try? await Task.sleep(until: nextStart)

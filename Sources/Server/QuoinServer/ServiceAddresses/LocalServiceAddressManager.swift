@@ -99,8 +99,6 @@ extension Store {
     let query = RangeQuery(
       range: .prefix(Array(prefix.utf8)[...]), limit: UInt32(2 * LoadBalancerConfig.maxBackends),
       maxBytes: 1 << 20)
-    return try? read(query).items.map {
-      BackendRegistration(key: $0.key, value: $0.value, allowsLargeWeight: level >= .pathProbes)
-    }
+    return try? read(query).items.map { BackendRegistration(key: $0.key, value: $0.value) }
   }
 }

@@ -41,6 +41,9 @@ extension FeatureLevel {
   /// The first level at which a transaction's limit counts versions, and at which the hashes of
   /// the auth, address and range deletion tables are sums that a change updates incrementally.
   static let boundedWork = FeatureLevel(5)
+  /// The first level that records the downtime of the virtual IP.
+  static let vipDowntime = FeatureLevel(5)
+  static let quotas = FeatureLevel(6)
   /// The first level at which compaction frees all values that the compacted revision itself
   /// deleted or replaced.
   static let completeCompaction = FeatureLevel(6)
