@@ -63,7 +63,7 @@ struct BalancerTests {
   func probes(isDirect: Bool) throws {
     let host = try makeHost { $0.isDirect = isDirect }
     host.entry.hold = AddressAssignment(
-      number: 7, node: NodeID(2), life: 1, linger: .zero, since: LogTime(milliseconds: 0),
+      number: 7, node: NodeID(2), runID: 1, releaseDelay: .zero, since: LogTime(milliseconds: 0),
       reason: .free)
     host.update()
     let rule = host.rules[0]

@@ -225,7 +225,7 @@ struct HostedPinTests {
   private func withoutItsPin() throws -> ScriptedHost {
     let host = try ScriptedHost()
     host.entry.hold = AddressAssignment(
-      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+      number: 7, node: NodeID(1), runID: 1, releaseDelay: .zero, since: .zero, reason: .free)
     host.entry.hold?.pin = AddressPin(at: LogIndex(8))
     host.update()
     host.perform(.claim(7, until: host.now + .seconds(2)))
@@ -288,7 +288,7 @@ struct HostedPinTests {
   func assignedToken() throws {
     let host = try ScriptedHost { $0.hook = "route" }
     host.entry.hold = AddressAssignment(
-      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+      number: 7, node: NodeID(1), runID: 1, releaseDelay: .zero, since: .zero, reason: .free)
     host.entry.hold?.token = 9000
     host.update()
     host.hold()

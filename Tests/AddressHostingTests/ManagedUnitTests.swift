@@ -25,7 +25,7 @@ struct ManagedUnitTests {
     let host = try ScriptedHost.withUnit()
     host.hold()
     host.entry.hold = AddressAssignment(
-      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+      number: 7, node: NodeID(1), runID: 1, releaseDelay: .zero, since: .zero, reason: .free)
     host.entry.hold?.retired = RetiredSettings(at: LogIndex(8))
     host.entry.service.options.unit = ManagedSystemdUnit("db.service", stopSeconds: 2)
     host.update()
@@ -43,7 +43,7 @@ struct ManagedUnitTests {
     host.hold(for: .seconds(1))
     if !isFirstTakeover {
       host.entry.hold = AddressAssignment(
-        number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+        number: 7, node: NodeID(1), runID: 1, releaseDelay: .zero, since: .zero, reason: .free)
       host.update()
     }
     host.beginRelease()

@@ -24,7 +24,7 @@ struct VIPHostTests {
       host.handle(.reply(1, .condition(HostCondition(kind, .isTrue, at: at(0)))), at: at(0))
     }
     host.handle(.reply(1, .ready([])), at: at(0))
-    #expect(host.hasStarted && reports(&host) == [.vipTier(.gate)])
+    #expect(host.hasStarted && reports(&host) == [.vipTier(.fence)])
     return host
   }
 

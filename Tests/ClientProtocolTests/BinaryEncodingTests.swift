@@ -99,11 +99,11 @@ struct BinaryEncodingTests {
     let address = try #require(IPAddress("10.0.0.1"))
     var entry = ServiceAddressEntry(ServiceAddress(address, name: "web", policy: .spread))
     entry.hold = AddressAssignment(
-      number: 1, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .lost)
+      number: 1, node: NodeID(1), runID: 1, releaseDelay: .zero, since: .zero, reason: .lost)
     entry.hold?.downtime = .seconds(2)
     entry.hold?.pin = AddressPin(at: LogIndex(3))
     entry.service.options.startGrace = .seconds(9)
-    var report = AddressCandidateReport(life: 1, linger: .zero)
+    var report = AddressCandidateReport(runID: 1, releaseDelay: .zero)
     report.appliedIndex = LogIndex(7)
     report.pins[address] = .present(.init(number: 4, isForced: true, isComplete: false))
     report.health[address] = ServiceHealth(.unknown, "stopping")
@@ -134,7 +134,8 @@ struct BinaryEncodingTests {
     let changes: [AddressPinChange] = [
       .pin, .unpin, .hostIsOff(NodeID(2)), .end(assignment: 1, LogIndex(3)),
       .adopt(
-        over: 1, .init(node: NodeID(1), life: 2, linger: .zero, reason: .asked), isForced: true),
+        over: 1, .init(node: NodeID(1), runID: 2, releaseDelay: .zero, reason: .requested),
+        isForced: true),
     ]
     for change in changes { try check(Command(.service(.pin(address, change)))) }
   }

@@ -56,7 +56,7 @@ struct ClusterAssessmentTests {
   @Test("a learner's settings may differ")
   func learner() {
     var status = healthyCluster()
-    status.nodes[2].standing = .learner
+    status.nodes[2].memberStatus = .learner
     status.nodes[2].details?.profile = "wan"
     #expect(!ClusterAssessment(status).problems.contains { $0.code == .settingsDiffer })
   }
@@ -85,7 +85,7 @@ struct ClusterAssessmentTests {
     #expect(pending() == "the cluster has no leader")
     status.nodes[1].conditions = [NodeCondition(.rejected, "is rejected by node 1")]
     #expect(pending() == "node 2 is rejected by node 1")
-    status.nodes[1].standing = .stranger
+    status.nodes[1].memberStatus = .nonMember
     #expect(pending().hasPrefix("node 2 is not a member (it was removed"))
   }
 

@@ -6,7 +6,7 @@ import Testing
 struct RejectionTests {
   @Test("a repeated sequence number is reported as applied, an older one as unknown")
   func sessions() {
-    #expect(ClientError(StoreRejection.answerForgotten(Revision(7))).outcome == .applied)
+    #expect(ClientError(StoreRejection.responseForgotten(Revision(7))).outcome == .applied)
     #expect(ClientError(StoreRejection.staleSequence(last: 7)).outcome == .unknown)
   }
 
@@ -15,8 +15,9 @@ struct RejectionTests {
     #expect(ClientError(StoreRejection.tooManySessions(limit: 1)).retryable)
     let permanent: [StoreRejection] = [
       .compacted(oldest: Revision(3)), .futureRevision(current: Revision(3)), .duplicateKey,
-      .sessionExpired, .staleSequence(last: 7), .answerForgotten(Revision(7)),
-      .answerTooLong(limit: 1), .comparesTooMuch(limit: 1), .leaseNotFound(LeaseID(4)), .malformed,
+      .sessionExpired, .staleSequence(last: 7), .responseForgotten(Revision(7)),
+      .responseTooLong(limit: 1), .comparesTooMuch(limit: 1), .leaseNotFound(LeaseID(4)),
+      .malformed,
     ]
     for rejection in permanent { #expect(!ClientError(rejection).retryable, "\(rejection)") }
   }

@@ -129,8 +129,8 @@ extension SampleGenerator {
   mutating func rejection() -> StoreRejection {
     pick([
       .compacted(oldest: revision()), .futureRevision(current: revision()), .duplicateKey,
-      .sessionExpired, .staleSequence(last: number()), .answerForgotten(revision()),
-      .tooManySessions(limit: number()), .answerTooLong(limit: number()),
+      .sessionExpired, .staleSequence(last: number()), .responseForgotten(revision()),
+      .tooManySessions(limit: number()), .responseTooLong(limit: number()),
       .leaseNotFound(lease()), .malformed,
     ])
   }
@@ -211,6 +211,6 @@ extension SampleGenerator {
       lastIndex: LogIndex(number()), commitIndex: LogIndex(number()),
       appliedIndex: LogIndex(number()), snapshotIndex: LogIndex(number()), stateHash: number(),
       revision: revision(), keys: number(), diskBytes: number(), reachable: flag(),
-      standing: pick(MemberStatus.allCases))
+      memberStatus: pick(MemberStatus.allCases))
   }
 }

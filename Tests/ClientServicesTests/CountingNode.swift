@@ -76,7 +76,7 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
   }
 
   private func serve(_ watch: Watch) {
-    if let denial = store.refusal(of: watch.call.request, by: watch.call.caller) {
+    if let denial = store.rejection(of: watch.call.request, by: watch.call.caller) {
       return watch.end(ClientError(denial))
     }
     guard case .watch(let query) = watch.call.request, let from = query.from else { return }
@@ -92,7 +92,7 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
 
   private func serve(_ call: ClientCall) -> ClientReply.Body {
     if let failure { return .failed(failure) }
-    if let denial = store.refusal(of: call.request, by: call.caller) {
+    if let denial = store.rejection(of: call.request, by: call.caller) {
       return .failed(ClientError(denial))
     }
     if case .read(let query, _) = call.request, let page = try? store.read(query) {

@@ -51,7 +51,7 @@ struct LongLockQueueTests {
     for user in ["ann", "bob"] {
       changes += [.addUser(user, password: nil), .grant(role: "app", to: user)]
     }
-    node.apply(.rights(changes))
+    node.apply(.auth(changes))
   }
 
   @Test("a withdrawal that times out is repeated less and less often, and succeeds afterwards")
@@ -149,7 +149,7 @@ struct LongLockQueueTests {
     enableAuthentication()
     let clients = (1...30).map { join($0, as: $0 == 2 ? "bob" : "ann") }
     node.advance()
-    _ = work { node.apply(.rights([.revoke(role: "app", from: "bob")])) }
+    _ = work { node.apply(.auth([.revoke(role: "app", from: "bob")])) }
     #expect(clients.compactMap(\.error?.code) == [.permissionDenied] && clients[1].error != nil)
     _ = work { for number in 1...2 { revoke(number) } }
     #expect(clients[2].grant != nil)

@@ -44,7 +44,7 @@ struct StoredCluster {
   mutating func run(_ steps: ArraySlice<ApplyStep>) throws {
     var scratch = ScratchStore(state)
     for step in steps { try scratch.apply(step) }
-    let view = scratch.store.rights(for: nil)
+    let view = scratch.store.auth(for: nil)
     state.addresses = scratch.store.services.entries.values.map { .init($0.service) }
     var quotas = state.quotas
     for case .quota(let quota, _) in steps.map(\.operation) {

@@ -41,9 +41,9 @@ final class AuthenticatorHarness: @unchecked Sendable {
 
   func change(_ changes: AuthChange...) async throws {
     try await loop.submit {
-      let caller = self.store.asksWhoCalls ? Caller.cluster : nil
-      self.apply(.command(Command(.rights(changes), caller: caller).encoded()[...]))
-      self.authenticator.update(self.store.rights)
+      let caller = self.store.requiresAuthentication ? Caller.cluster : nil
+      self.apply(.command(Command(.auth(changes), caller: caller).encoded()[...]))
+      self.authenticator.update(self.store.auth)
     }.get()
   }
 

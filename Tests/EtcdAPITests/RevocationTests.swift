@@ -32,7 +32,7 @@ struct RevocationTests {
       let large = value("v", size: 900_000)
       for key in 1...6 { port.apply(.put(Put(key: bytes("k\(key)"), value: large))) }
       port.apply(
-        .rights([
+        .auth([
           .addUser("root", password: Self.record), .grant(role: "root", to: "root"),
           .addUser("ann", password: Self.record), .addRole("app"), .grant(role: role, to: "ann"),
           .permit(role: "app", Permission(.readAndWrite, on: .all)), .enable,
@@ -46,10 +46,10 @@ struct RevocationTests {
     func revoke(_ revocation: Revocation, role: String) {
       switch revocation {
       case .none:
-        port.apply(.rights([.addRole("unrelated"), .grant(role: "unrelated", to: "ann")]))
-      case .deletedUser: port.apply(.rights([.removeUser("ann")]))
-      case .revokedRole: port.apply(.rights([.revoke(role: role, from: "ann")]))
-      case .newPassword: port.apply(.rights([.setPassword("ann", Self.record)]))
+        port.apply(.auth([.addRole("unrelated"), .grant(role: "unrelated", to: "ann")]))
+      case .deletedUser: port.apply(.auth([.removeUser("ann")]))
+      case .revokedRole: port.apply(.auth([.revoke(role: role, from: "ann")]))
+      case .newPassword: port.apply(.auth([.setPassword("ann", Self.record)]))
       }
     }
 
@@ -68,7 +68,7 @@ struct RevocationTests {
     func end(_ status: GRPCStatus) { self.status = status }
     func abort() {}
 
-    var generation: UInt64 { port.store.rightsHash }
+    var generation: UInt64 { port.store.authHash }
 
     func identify(
       _ credential: Credential, isStillNeeded isWanted: @escaping () -> Bool,
@@ -85,12 +85,12 @@ struct RevocationTests {
       _ completion: @escaping Completion<PasswordRecord>
     ) { completion(.success(Self.record)) }
 
-    func isRoot(_ caller: Caller) -> Bool { port.store.rights.isRoot(caller) }
-    func hasUser(_ name: String) -> Bool { port.store.rights.entry(of: name) != nil }
+    func isRoot(_ caller: Caller) -> Bool { port.store.auth.isRoot(caller) }
+    func hasUser(_ name: String) -> Bool { port.store.auth.entry(of: name) != nil }
     func claimedUser(in credential: Credential) -> String? { "ann" }
 
     func password(of user: String) -> (record: PasswordRecord, number: UInt64)? {
-      port.store.rights.entry(of: user).map { (Self.record, $0.number) }
+      port.store.auth.entry(of: user).map { (Self.record, $0.number) }
     }
   }
 

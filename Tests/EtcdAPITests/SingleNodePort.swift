@@ -99,7 +99,8 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
 
   /// Applies a write directly, as if from another client.
   func apply(_ operation: Command.Operation) {
-    _ = perform(.write(Command(operation).encoded()[...]), as: store.asksWhoCalls ? .cluster : nil)
+    _ = perform(
+      .write(Command(operation).encoded()[...]), as: store.requiresAuthentication ? .cluster : nil)
   }
 
   private func perform(_ request: ClientRequest, as caller: Caller?) -> ClientReply.Body {

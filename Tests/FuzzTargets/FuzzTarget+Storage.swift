@@ -37,7 +37,7 @@ extension FuzzTarget {
   /// The input is a snapshot's content, and also the descriptor in a snapshot file's header.
   static func snapshot(_ input: [UInt8]) {
     var header = ByteWriter()
-    header.write(SnapshotFormat.magic)
+    header.write(SnapshotFileFormat.magic)
     header.write(UInt16(OnDiskFormat.version))
     header.write(UInt16(0))
     header.write(UInt32(input.count))

@@ -51,7 +51,7 @@ final class GuardHarness {
     return harness
   }
 
-  var lease: HeldLease? { reconciler.channels.all.first?.lease }
+  var lease: AddressLease? { reconciler.channels.all.first?.lease }
   var isHolding: Bool { lease != nil }
   var isHealthy: Bool { conditions.values.count { $0.status == .isTrue } == 2 }
 

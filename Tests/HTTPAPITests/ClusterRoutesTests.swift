@@ -106,7 +106,7 @@ struct ClusterRoutesTests {
         + #""announced_ms_ago":null,"conflicts":0,"last_conflict":null}"#)
     node.vipReport.mode = .interface
     node.vipReport.endpoints = ["10.77.0.100:7379", "[fd77::100]:7379"]
-    node.vipReport.tier = .gate
+    node.vipReport.tier = .fence
     node.vipReport.heldTerm = Term(7)
     node.vipReport.leaseLeftMilliseconds = 275
     node.vipReport.conflicts = 2

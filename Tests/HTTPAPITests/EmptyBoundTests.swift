@@ -39,6 +39,6 @@ struct EmptyBoundTests {
     #expect(try rejected.response().text.contains("start is empty"))
     let all = try send("POST", target, #"{"access":"read","all":true}"#, level: 7)
     #expect(
-      all.node.command == Command(.rights([.permit(role: "web", Permission(.read, on: .all))])))
+      all.node.command == Command(.auth([.permit(role: "web", Permission(.read, on: .all))])))
   }
 }

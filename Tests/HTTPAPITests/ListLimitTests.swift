@@ -28,7 +28,7 @@ struct ListLimitTests {
       try AuthRequestBody(body("roles", Limits.listedRoles, end: end), allowing: [.roles], like: "")
     }
     #expect(try parse(end: "]}").roles.count == Limits.listedRoles)
-    #expect(throws: ClientError(.rights(.tooMany))) { try parse(end: ",!") }
+    #expect(throws: ClientError(.auth(.tooMany))) { try parse(end: ",!") }
   }
 
   @Test("the keys of a read are limited")

@@ -145,7 +145,7 @@ struct ServiceAddressRoutesTests {
     let permission = Permission(reads ? .read : .write, on: .prefix(Array(prefix.utf8)[...]))
     let roles = [RoleView(name: "r", permissions: [permission])]
     let view = AuthView(isEnabled: true, changes: 1, isWhole: false, users: [], roles: roles)
-    http.node.reply(.found(.rights(view)))
+    http.node.reply(.found(.auth(view)))
     let (isVisible, status) = (reads && "web/".hasPrefix(prefix), line?.balancers[0])
     #expect((line?.entry.service.options.balancers[0].prefix == "web/") == isVisible)
     #expect(status?.backends.isEmpty == !isVisible)

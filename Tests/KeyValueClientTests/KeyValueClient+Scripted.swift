@@ -11,7 +11,7 @@ extension KeyValueClient {
     KeyValueClient(
       ClientConfiguration(
         endpoints: servers.map(\.endpoint), deadline: deadline, replyTimeout: replyTimeout,
-        backoff: Backoff(first: .microseconds(100), most: .milliseconds(1))))
+        backoff: Backoff(first: .microseconds(100), maximum: .milliseconds(1))))
   }
 }
 

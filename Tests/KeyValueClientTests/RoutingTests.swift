@@ -37,7 +37,8 @@ struct RoutingTests {
     let client = KeyValueClient(
       ClientConfiguration(
         endpoints: [server.endpoint] + Array(repeating: stopped.endpoint, count: 1000),
-        deadline: .seconds(2), backoff: Backoff(first: .milliseconds(50), most: .milliseconds(50))))
+        deadline: .seconds(2),
+        backoff: Backoff(first: .milliseconds(50), maximum: .milliseconds(50))))
     let error = await failure { () throws(ClientError) in
       try await client.put(ClientFixtures.key, ClientFixtures.value)
     }
@@ -119,7 +120,7 @@ struct RoutingTests {
     let client = KeyValueClient(
       ClientConfiguration(
         endpoints: [server.endpoint], deadline: .seconds(60),
-        backoff: Backoff(first: .seconds(20), most: .seconds(20))))
+        backoff: Backoff(first: .seconds(20), maximum: .seconds(20))))
     let put = Task { try await client.put(ClientFixtures.key, ClientFixtures.value) }
     while server.requests.isEmpty { try await Task.sleep(for: .milliseconds(5)) }
     try await Task.sleep(for: .milliseconds(200))

@@ -13,7 +13,7 @@ private func client(_ store: ServedStore, deadline: Duration = .seconds(60)) -> 
     ClientConfiguration(
       endpoints: [Endpoint(host: "127.0.0.1", port: store.port)], deadline: deadline,
       connectTimeout: .seconds(10), replyTimeout: .seconds(30),
-      backoff: Backoff(first: .microseconds(100), most: .milliseconds(1))))
+      backoff: Backoff(first: .microseconds(100), maximum: .milliseconds(1))))
 }
 
 private func bytes(_ text: String) -> Bytes { Array(text.utf8)[...] }
@@ -181,7 +181,7 @@ struct ServerContractTests {
     #expect(node.disk == DiskIncarnation(1))
     #expect(node.cluster == ClusterID(1, epoch: 1))
     let membership = try await client.members()
-    #expect(membership[NodeID(1)]?.standing == .voter)
+    #expect(membership[NodeID(1)]?.memberStatus == .voter)
     #expect(membership[NodeID(1)]?.lag == 0)
     #expect(membership.leader == NodeID(1))
     #expect(!membership.isJoint && membership.isCommitted)

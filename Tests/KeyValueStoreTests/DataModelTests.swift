@@ -170,7 +170,7 @@ struct DataModelTests {
       store.apply(.put(Put(key: bytes("big\(i)"), value: value[...])))
     }
     let delete = Delete(range: .all, wantsPrevious: true)
-    let limit = StoreRejection.answerTooLong(limit: 4 << 20)
+    let limit = StoreRejection.responseTooLong(limit: 4 << 20)
     #expect(store.apply(.delete(delete)).outcome == .refused(limit))
     let transaction = Transaction(
       compare: [], success: [.put(Put(key: bytes("x"), value: [])), .delete(delete)],

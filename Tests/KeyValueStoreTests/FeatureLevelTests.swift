@@ -23,7 +23,7 @@ struct FeatureLevelTests {
       }
       store.put("key \(sequence)", "value")
     }
-    let claim = VIPClaim(node: NodeID(2), tier: .gate, linger: .seconds(1))
+    let claim = VIPClaim(node: NodeID(2), tier: .fence, releaseDelay: .seconds(1))
     _ = store.apply(
       Entry(
         position: LogPosition(term: Term(3), index: store.appliedIndex.next),

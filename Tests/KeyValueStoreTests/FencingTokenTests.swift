@@ -11,7 +11,7 @@ struct FencingTokenTests {
   private let service: ServiceAddress
   private var store = Store()
   private let next = ServiceAddressOperation.Assignment(
-    node: NodeID(1), life: 1, linger: .zero, reason: .free)
+    node: NodeID(1), runID: 1, releaseDelay: .zero, reason: .free)
 
   init() throws {
     service = ServiceAddress(try #require(IPAddress("10.0.0.1")), name: "web", policy: .spread)

@@ -127,7 +127,7 @@ struct RangeDeletionTests {
     store.raise(to: .newest)
     let value = String(repeating: "x", count: 20_000)
     for i in 0..<300 { store.put("a/\(i)", value) }
-    let rejection = StoreRejection.answerTooLong(limit: UInt64(Limits.previousBytes))
+    let rejection = StoreRejection.responseTooLong(limit: UInt64(Limits.previousBytes))
     #expect(delete(&store, "a/", wantsPrevious: true).outcome == .refused(rejection))
     #expect(try count(store, "a/") == 300)
   }

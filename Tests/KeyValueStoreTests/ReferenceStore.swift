@@ -43,7 +43,7 @@ struct ReferenceStore {
         count: UInt64(removed.count), previous: delete.wantsPrevious ? removed : [])
     case .transaction(let transaction): outcome = apply(transaction)
     case .compact(let to): outcome = compact(to: to.number)
-    case .session, .lease, .add, .settle, .putFor, .release, .service, .rights, .raiseRevision,
+    case .session, .lease, .add, .settle, .putFor, .release, .service, .auth, .raiseRevision,
       .quota:
       fatalError("the model knows keys alone")
     }

@@ -66,11 +66,11 @@ struct ServiceAddressTableTests {
     _ = apply(.define(original))
     #expect(apply(.pin(address, .pin)) == .refused(.serviceUnsettled))
     let next = ServiceAddressOperation.Assignment(
-      node: NodeID(1), life: 1, linger: .zero, reason: .free)
+      node: NodeID(1), runID: 1, releaseDelay: .zero, reason: .free)
     _ = apply(.pass(address, over: nil, next: next))
     let number = try hold().number
     let forbidden: [ServiceAddressOperation] = [
-      .recall(address, number), .pass(address, over: number, next: nil), .remove(address),
+      .revoke(address, number), .pass(address, over: number, next: nil), .remove(address),
       .removeVersion(address, original.version), .move(address, to: NodeID(2)),
       .redefine(try service(1, group: [2]), ifVersion: nil), .define(try service(1, unit: "a")),
       .pin(address, .hostIsOff(NodeID(2))),
@@ -88,7 +88,7 @@ struct ServiceAddressTableTests {
     // Nor may a late adoption undo the operator's confirmation.
     _ = apply(.pin(address, .hostIsOff(NodeID(1))))
     _ = apply(.pin(address, .adopt(over: number, next, isForced: false)))
-    #expect(try hold().pin == nil && hold().isRecalled)
+    #expect(try hold().pin == nil && hold().isRevoked)
   }
 
   @Test("a removal of an outdated version leaves the address")
@@ -120,7 +120,8 @@ struct ServiceAddressTableTests {
     _ = store.apply(
       .service(
         .pass(
-          address, over: nil, next: .init(node: NodeID(1), life: 1, linger: .zero, reason: .free))))
+          address, over: nil,
+          next: .init(node: NodeID(1), runID: 1, releaseDelay: .zero, reason: .free))))
     #expect(redefine(changed) == .serviceChanged)
     let first = store.appliedIndex
     changed.options.unit = ManagedSystemdUnit("a", stopSeconds: 2)

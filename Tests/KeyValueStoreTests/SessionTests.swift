@@ -140,7 +140,7 @@ struct SessionTests {
       Put(key: bytes("k"), value: bytes("v"), wantsPrevious: true))
     store.apply(operation, stamp: stamp, time: 1000)
     let again = store.apply(operation, stamp: stamp, time: 1000)
-    #expect(again.outcome == .refused(.answerForgotten(Revision(3))))
+    #expect(again.outcome == .refused(.responseForgotten(Revision(3))))
     #expect(store.revision == Revision(3))
   }
 

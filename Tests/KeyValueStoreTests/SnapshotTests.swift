@@ -145,7 +145,7 @@ struct SnapshotTests {
   func claims() throws {
     var store = sample(3)
     let plain = store.stateHash
-    let claim = VIPClaim(node: NodeID(2), tier: .gate, linger: .milliseconds(294))
+    let claim = VIPClaim(node: NodeID(2), tier: .fence, releaseDelay: .milliseconds(294))
     let payloads: [Payload] = [
       .termStart(claim: claim.encoded()[...]), .address(VIPClaimEvent.held.encoded()[...]),
       .address(VIPClaimEvent.released.encoded()[...]), .termStart(claim: []), .address([9]),

@@ -34,7 +34,7 @@ struct RecoveredRaftStateTests {
   ) -> RecoveredRaftState {
     RecoveredRaftState(
       Recovery(
-        identity: identity, ballot: hardState, state: state ?? .sound(snapshot), damaged: [],
+        identity: identity, ballot: hardState, state: state ?? .intact(snapshot), damaged: [],
         slots: slots, notes: []))
   }
 
@@ -77,7 +77,7 @@ struct RecoveredRaftStateTests {
     let descriptor = snapshot(5).descriptor
     let lost = UnrestorableSnapshot(position: position(1, 5), descriptor: descriptor)
     let found = recovered((6...8).map(entry), state: .lost(lost))
-    #expect(!found.stateIsSound && found.snapshot == descriptor)
+    #expect(!found.isStateValid && found.snapshot == descriptor)
     #expect(found.base == position(1, 5) && found.slots == (6...8).map(entry))
   }
 
@@ -86,7 +86,7 @@ struct RecoveredRaftStateTests {
     let lost = UnrestorableSnapshot(position: position(1, 5), descriptor: nil)
     let corrupt = LogSlot.faulty(position(1, 4))
     let found = recovered([entry(3), corrupt, entry(5), entry(6)], state: .lost(lost))
-    #expect(!found.stateIsSound && found.snapshot == nil)
+    #expect(!found.isStateValid && found.snapshot == nil)
     #expect(found.base == position(1, 4) && found.slots == [entry(5), entry(6)])
   }
 }

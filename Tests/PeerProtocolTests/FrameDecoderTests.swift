@@ -104,7 +104,7 @@ struct FrameDecoderTests {
       let body = samples.bytes(upTo: 120)
       _ = try? PeerFrame(RawFrame(kind: kind, body: body))
       _ = try? Handshake.hello(RawFrame(kind: .hello, body: body))
-      _ = try? Handshake.response(RawFrame(kind: .answer, body: body))
+      _ = try? Handshake.response(RawFrame(kind: .response, body: body))
     }
   }
 

@@ -129,7 +129,7 @@ struct OutboxTests {
     var taken: [UInt64] = []
     for id in 0..<UInt64(Limits.callFrames + 5) where outbox.offer(call(id)) { taken.append(id) }
     #expect(taken.count == Limits.callFrames)
-    #expect(outbox.counters.refusedCalls == 5)
+    #expect(outbox.counters.rejectedCalls == 5)
     for round in 0..<5000 as Range<UInt64> { _ = outbox.offer(heartbeat(round)) }
     var sent: [UInt64] = []
     while let frame = outbox.next() {

@@ -77,7 +77,7 @@ struct RandomFrameGenerator {
     var reply = HeartbeatReply(
       round: number(), mark: checksum(), applied: LogIndex(number()),
       needsState: random.chance(1, in: 2), isFit: random.chance(1, in: 2),
-      loyalty: random.chance(1, in: 2) ? .zero : .nanoseconds(1 + number() / 2))
+      stickiness: random.chance(1, in: 2) ? .zero : .nanoseconds(1 + number() / 2))
     reply.isFallback = !reply.isFit && random.chance(1, in: 2)
     return reply
   }

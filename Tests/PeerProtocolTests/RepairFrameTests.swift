@@ -28,7 +28,7 @@ struct RepairFrameTests {
 
   @Test("a request with the maximum number of positions decodes, and a larger one fails")
   func limit() throws {
-    let maximum = (1...UInt64(RepairRequest.most)).map(position)
+    let maximum = (1...UInt64(RepairRequest.maxPositions)).map(position)
     let fits = raft(.repairRequest(RepairRequest(wanted: maximum)))
     #expect(try decoded(encoded([fits])[...]) == [fits])
     let more = maximum + [position(UInt64(maximum.count) + 1)]

@@ -73,7 +73,7 @@ struct DirectoryLockTests {
       #expect(try DirectoryLock.holder(of: root) == nil)
       #expect(flock(file, LOCK_EX | LOCK_NB) == 0)
       let holder = try #require(try DirectoryLock.holder(of: root))
-      guard case .stranger(getpid(), _) = holder else {
+      guard case .otherProgram(getpid(), _) = holder else {
         Issue.record("\(holder) is taken for the owner of the lock")
         return
       }

@@ -64,7 +64,7 @@ final class BootstrapTests {
     let cluster = try client(2)
     for _ in 0..<300 {
       let status = try? await cluster.status()
-      let voters = status?.nodes.count { $0.reachable && $0.standing == .voter && $0.keys > 0 }
+      let voters = status?.nodes.count { $0.reachable && $0.memberStatus == .voter && $0.keys > 0 }
       if voters == count { return }
       try await Task.sleep(for: .milliseconds(100))
     }

@@ -130,7 +130,7 @@ struct VIPConfigurationTests {
     {
       let lifetime = VIPConfiguration.lifetime(settings)
       #expect(lifetime == seconds)
-      #expect(settings.electionLeast.nanoseconds <= UInt64(lifetime) * 1_000_000_000 * 2 / 3)
+      #expect(settings.minElectionTimeout.nanoseconds <= UInt64(lifetime) * 1_000_000_000 * 2 / 3)
     }
   }
 }

@@ -108,7 +108,7 @@ struct LeaderHandoverTests {
   mutating func fenceStaysStrict() {
     begin(.move)
     replicas.isolate(leader)
-    replicas.advance(Settings.lan.electionLeast)
+    replicas.advance(Settings.lan.minElectionTimeout)
     #expect(replicas[leader].addressActions == [.drain, .release])
   }
 
@@ -153,7 +153,7 @@ struct LeaderHandoverTests {
     if cause == .move { replicas.step(leader, .stop) }
     // The follower learns the outcome from the log, so the former leader does not wait.
     #expect(replicas[leader].hasStopped)
-    replicas.advance(Settings.lan.electionMost)
+    replicas.advance(Settings.lan.maxElectionTimeout)
     #expect(replicas.isWritten(follower, tag))
   }
 
@@ -181,7 +181,7 @@ struct LeaderHandoverTests {
     replicas.completesDrains = true
     for number in 1...3 { replicas.stepOnce(number, [.stop]) }
     for number in 1...3 where replicas[number].hasStopped { replicas.kill(number) }
-    replicas.advance(Settings.lan.electionMost * 2)
+    replicas.advance(Settings.lan.maxElectionTimeout * 2)
     #expect(replicas.nodes.map(\.hasStopped) == [true, true, true])
   }
 }

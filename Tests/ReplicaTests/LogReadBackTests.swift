@@ -13,7 +13,7 @@ struct LogReadBackTests {
   private static func lagging() -> (ReplicaTestCluster, leader: Int, lagging: Int, third: Int) {
     var limits = RaftCore.Limits()
     limits.bodyBytes = 0
-    limits.recallBytes = 200
+    limits.readBackBytes = 200
     var replicas = ReplicaTestCluster { $0.consensus = Settings.lan.with(limits) }
     let leader = replicas.elect()
     let others = (1...3).filter { $0 != leader }

@@ -112,7 +112,7 @@ struct MembershipTests {
     replicas.advance(.milliseconds(200))
     let inFlight = replicas.send(follower, .get("a"))
     injectChecksumMismatch(&replicas, follower, leader: leader)
-    #expect(!replicas[follower].replica.core.stateIsSound)
+    #expect(!replicas[follower].replica.core.isStateValid)
     replicas.settle {
       if case .raft(let envelope) = $0 { envelope.message.isSnapshot } else { false }
     }

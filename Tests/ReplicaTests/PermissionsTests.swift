@@ -27,7 +27,7 @@ struct PermissionsTests {
   }
 
   private func change(_ replicas: inout ReplicaTestCluster, _ node: Int, _ changes: [AuthChange]) {
-    let command = Command(.rights(changes)).encoded()[...]
+    let command = Command(.auth(changes)).encoded()[...]
     _ = send(&replicas, node, .write(command), as: .cluster)
     replicas.advance(.milliseconds(50))
   }

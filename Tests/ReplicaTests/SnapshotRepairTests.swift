@@ -36,7 +36,7 @@ struct SnapshotRepairTests {
 
   /// Advances time until the pending chunk request times out.
   private mutating func wait() -> ReplicaEffects {
-    replicas.now = replicas.now + replicas[1].replica.state.settings.consensus.electionMost
+    replicas.now = replicas.now + replicas[1].replica.state.settings.consensus.maxElectionTimeout
     return step(.timePassed)
   }
 

@@ -251,7 +251,7 @@ struct SnapshotTests {
     replicas.start(followers[0])
     let before = replicas[followers[0]].replica.store.appliedIndex
     let effects = replicas.step(followers[0], .snapshotLoaded(wrong, FakeStorage.load(view, good)))
-    #expect(effects.events.contains { if case .refusedSnapshot = $0 { true } else { false } })
+    #expect(effects.events.contains { if case .rejectedSnapshot = $0 { true } else { false } })
     #expect(replicas[followers[0]].replica.store.appliedIndex == before)
   }
 

@@ -12,7 +12,7 @@ import VirtualIP
 struct VIPTakeoverTests {
   private static func fenced(_ settings: inout ReplicaSettings) {
     settings.addressLeasePolicy = AddressLeasePolicy(
-      .gate, minElectionTimeout: settings.consensus.electionLeast)
+      .fence, minElectionTimeout: settings.consensus.minElectionTimeout)
   }
 
   /// Kills a leader that uses a fence, and reports the lost connection to its followers.

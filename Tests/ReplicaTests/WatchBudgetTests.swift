@@ -106,7 +106,7 @@ struct WatchBudgetTests {
       watches.subscribe(call, tag, after: nil, &node)
     }
     for _ in 0..<2 { watches.requestNext(tags.upperBound, &node) }
-    cluster.apply(.rights([.revoke(role: "app", from: "ann")]))
+    cluster.apply(.auth([.revoke(role: "app", from: "ann")]))
     cluster.apply(.put("aa"))
     node = cluster.replicas[cluster.leader].replica.state
     watches.beginStep(&node)

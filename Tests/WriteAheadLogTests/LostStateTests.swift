@@ -24,7 +24,7 @@ struct LostStateTests {
 
   /// Corrupts the snapshot's first chunk.
   private func corruptSnapshot(_ disk: SimulatedDisk) {
-    disk.flip(Self.path, bit: (SnapshotFormat.header(Self.target).count + 20) * 8)
+    disk.flip(Self.path, bit: (SnapshotFileFormat.header(Self.target).count + 20) * 8)
   }
 
   private let lost = RecoveredState.lost(
@@ -59,7 +59,7 @@ struct LostStateTests {
     try log.compact(through: LogIndex(50))
     try log.runCleanupJobs(disk)
     for path in ["snapshots/snapshot-50-1", "snapshots/snapshot-20-1"] {
-      disk.flip(path, bit: (SnapshotFormat.header(LogFixtures.snapshot(1, 50)).count + 2) * 8)
+      disk.flip(path, bit: (SnapshotFileFormat.header(LogFixtures.snapshot(1, 50)).count + 2) * 8)
     }
     let recovery = try LogFixtures.open(disk).recovery
     let descriptor = LogFixtures.snapshot(1, 50)
@@ -82,7 +82,7 @@ struct LostStateTests {
       }
     }
     let newest = LogFixtures.snapshot(1, 20)
-    disk.flip("snapshots/snapshot-20-1", bit: (SnapshotFormat.header(newest).count + 2) * 8)
+    disk.flip("snapshots/snapshot-20-1", bit: (SnapshotFileFormat.header(newest).count + 2) * 8)
     let locations = try LogFixtures.bodyLocations(disk)
     // Only a corrupt entry between the two snapshots prevents the fallback.
     for (index, isLost) in [(UInt64(5), false), (15, true), (25, false)] {
@@ -125,7 +125,7 @@ struct LostStateTests {
       try log.sync()
       let file = try LogFixtures.write(disk, target)
       try log.adopt(file)
-      disk.flip(file.path, bit: (SnapshotFormat.header(target).count + 20) * 8)
+      disk.flip(file.path, bit: (SnapshotFileFormat.header(target).count + 20) * 8)
       let (again, recovery) = try LogFixtures.open(disk)
       #expect(
         recovery.state == .lost(UnrestorableSnapshot(position: target.position, descriptor: target))

@@ -137,7 +137,7 @@ struct SnapshotFileTests {
       let start = sector * 4096
       // Corrupt the trailing copy's whole sector. In the first sector corrupt only the header,
       // because chunks follow it.
-      let length = copy == 0 ? SnapshotFormat.header(Self.descriptor).count : 4096
+      let length = copy == 0 ? SnapshotFileFormat.header(Self.descriptor).count : 4096
       for offset in start..<min(start + length, bytes.count) {
         damaged.flip(file.path, bit: offset * 8)
       }
@@ -155,8 +155,8 @@ struct SnapshotFileTests {
     let raw = Self.raw(3 * Limits.snapshotChunk, compressible: false)
     let file = try LogFixtures.write(disk, Self.descriptor, raw: raw)
     let bytes = disk.bytes(file.path)
-    let header = SnapshotFormat.header(Self.descriptor).count
-    let chunk = SnapshotFormat.chunk(raw[..<Limits.snapshotChunk], previous: 0).bytes.count
+    let header = SnapshotFileFormat.header(Self.descriptor).count
+    let chunk = SnapshotFileFormat.chunk(raw[..<Limits.snapshotChunk], previous: 0).bytes.count
     let first = bytes[header..<header + chunk]
     let second = bytes[header + chunk..<header + 2 * chunk]
     disk.setBytes(
@@ -167,7 +167,7 @@ struct SnapshotFileTests {
   @Test("pitfall 53: an oversized chunk is rejected before it is allocated")
   func bomb() throws {
     let disk = try LogFixtures.formatted()
-    let header = SnapshotFormat.header(Self.descriptor)
+    let header = SnapshotFileFormat.header(Self.descriptor)
     let bomb = LZ4.compressFrame([UInt8](repeating: 0, count: 64 << 20)[...])
     for claimed in [UInt32(100), .max] {
       var writer = ByteWriter()
@@ -187,7 +187,7 @@ struct SnapshotFileTests {
   @Test("random bytes are never a snapshot, and never trap")
   func fuzz() throws {
     let disk = try LogFixtures.formatted()
-    let header = SnapshotFormat.header(Self.descriptor)
+    let header = SnapshotFileFormat.header(Self.descriptor)
     var random = SeededRandom(seed: 11)
     for round in 0..<3000 {
       let noise = (0..<Int(random.below(300))).map { _ in UInt8(truncatingIfNeeded: random.next()) }
@@ -200,7 +200,7 @@ struct SnapshotFileTests {
   func version() throws {
     let disk = try LogFixtures.formatted()
     var bytes = disk.bytes(try LogFixtures.write(disk, Self.descriptor).path)
-    let length = SnapshotFormat.header(Self.descriptor).count
+    let length = SnapshotFileFormat.header(Self.descriptor).count
     for start in [0, 4096] {
       bytes[start + 4] = 9
       var writer = ByteWriter()
@@ -229,7 +229,7 @@ struct SnapshotFileTests {
         #expect(throws: LogError.self) { try LogFixtures.write(disk, Self.descriptor, raw: raw) }
         var random = SeededRandom(seed: seed)
         let found = disk.afterCrash(&random)
-        let path = SnapshotFormat.path(Self.descriptor.position)
+        let path = SnapshotFileFormat.path(Self.descriptor.position)
         if found.names[path] != nil { #expect(try Self.readAll(found, path) == raw) }
         let recovery = try LogFixtures.open(found).recovery
         #expect(recovery.slots == [.entry(LogFixtures.genesis)] || recovery.snapshot != nil)

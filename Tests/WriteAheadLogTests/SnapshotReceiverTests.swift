@@ -92,7 +92,7 @@ struct SnapshotReceiverTests {
     bytes[bytes.count / 2] ^= 1
     try receiver.append(offset: 0, bytes[...])
     #expect(throws: LogError.self) { try receiver.finish() }
-    #expect(disk.names[SnapshotFormat.path(descriptor.position)] == nil)
+    #expect(disk.names[SnapshotFileFormat.path(descriptor.position)] == nil)
     var again = try SnapshotReceiver(disk, descriptor, size: reader.size)
     #expect(again.received == 0)
     try again.append(offset: 0, reader.fileBytes(reader.size, at: 0)[...])

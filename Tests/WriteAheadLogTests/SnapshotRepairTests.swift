@@ -9,7 +9,7 @@ import Testing
 @Suite("Repairing a snapshot from peers")
 struct SnapshotRepairTests {
   private static let descriptor = LogFixtures.snapshot(2, 9)
-  private static let path = SnapshotFormat.path(descriptor.position)
+  private static let path = SnapshotFileFormat.path(descriptor.position)
   /// Snapshot data spanning four full chunks and a short one.
   private static let raw = SnapshotFileTests.raw(
     4 * Limits.snapshotChunk + 5000, compressible: false)
@@ -34,7 +34,8 @@ struct SnapshotRepairTests {
       case .whole: return (chunks, try repairer.finish())
       case .missing(let offset):
         let taken = try peers.contains { peer in
-          let chunk = try SnapshotFileRepairer.piece(peer, Self.descriptor.position, at: offset)
+          let chunk = try SnapshotFileRepairer.storedChunk(
+            peer, Self.descriptor.position, at: offset)
           return try repairer.accept(chunk[...], at: offset)
         }
         guard taken else { return nil }
@@ -119,7 +120,7 @@ struct SnapshotRepairTests {
       Issue.record("the damage was overlooked")
       return
     }
-    let good = try SnapshotFileRepairer.piece(intact, Self.descriptor.position, at: offset)
+    let good = try SnapshotFileRepairer.storedChunk(intact, Self.descriptor.position, at: offset)
     var random = SeededRandom(seed: 50)
     for round in 0..<200 {
       var chunk = good
@@ -182,15 +183,15 @@ struct SnapshotRepairTests {
     let bytes = disk.bytes(Self.path)
     disk.flip(Self.path, bit: 700_000 * 8)
     var reader = try SnapshotReader(disk, path: Self.path)
-    #expect(try reader.soundBytes(200_000, at: 0) == Array(bytes[..<200_000]))
-    #expect(try reader.soundBytes(200_000, at: 200_000) == Array(bytes[200_000..<400_000]))
-    #expect(throws: LogError.self) { try reader.soundBytes(200_000, at: 600_000) }
+    #expect(try reader.verifiedBytes(200_000, at: 0) == Array(bytes[..<200_000]))
+    #expect(try reader.verifiedBytes(200_000, at: 200_000) == Array(bytes[200_000..<400_000]))
+    #expect(throws: LogError.self) { try reader.verifiedBytes(200_000, at: 600_000) }
     var late = try SnapshotReader(disk, path: Self.path)
-    #expect(throws: LogError.self) { try late.soundBytes(1000, at: 800_000) }
+    #expect(throws: LogError.self) { try late.verifiedBytes(1000, at: 800_000) }
     let good = try written()
     var intact = try SnapshotReader(good, path: Self.path)
     var sent: [UInt8] = []
-    while sent.count < bytes.count { sent += try intact.soundBytes(262_144, at: sent.count) }
+    while sent.count < bytes.count { sent += try intact.verifiedBytes(262_144, at: sent.count) }
     #expect(sent == bytes)
   }
 }

@@ -47,7 +47,7 @@ struct StartupReadTests {
   @Test("the previous snapshot is loaded when the newest is corrupt")
   func older() throws {
     let disk = try disk(entries: 9, snapshots: [4, 6])
-    let path = SnapshotFormat.path(LogFixtures.position(1, 6))
+    let path = SnapshotFileFormat.path(LogFixtures.position(1, 6))
     let size = disk.bytes(path).count
     for bit in stride(from: 0, to: size * 8, by: 8) where disk.bytes(path)[bit / 8] != 0 {
       let broken = disk.copy()
@@ -103,8 +103,8 @@ struct StartupReadTests {
     let disk = try disk(entries: 40, snapshots: [4, 30])
     let location = try #require(try LogFixtures.bodyLocations(disk)[LogIndex(9)])
     disk.flip(location.path, bit: location.offset * 8)
-    let chunk = SnapshotFormat.header(LogFixtures.snapshot(1, 30)).count
-    disk.flip(SnapshotFormat.path(LogFixtures.position(1, 30)), bit: chunk * 8)
+    let chunk = SnapshotFileFormat.header(LogFixtures.snapshot(1, 30)).count
+    disk.flip(SnapshotFileFormat.path(LogFixtures.position(1, 30)), bit: chunk * 8)
     let recovery = try LogFixtures.open(disk, Self.noReadTail).recovery
     #expect(recovery.faulty.map(\.index) == [LogIndex(9)])
   }

@@ -23,7 +23,8 @@ struct AddressChangeRecoveryTests {
     let operations: [ServiceAddressOperation] = [
       .define(ServiceAddress(address, name: "db", policy: .spread)),
       .pass(
-        address, over: nil, next: .init(node: NodeID(1), life: 1, linger: .zero, reason: .free)),
+        address, over: nil,
+        next: .init(node: NodeID(1), runID: 1, releaseDelay: .zero, reason: .free)),
       .pin(address, .pin),
     ]
     try cluster.append(

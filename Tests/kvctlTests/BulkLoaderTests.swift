@@ -21,7 +21,7 @@ struct BulkLoaderTests {
       ClientConfiguration(
         endpoints: [Endpoint(host: "127.0.0.1", port: store.port)], deadline: .seconds(60),
         connectTimeout: .seconds(10), replyTimeout: .seconds(30),
-        backoff: Backoff(first: .microseconds(100), most: .milliseconds(1))))
+        backoff: Backoff(first: .microseconds(100), maximum: .milliseconds(1))))
   }
 
   private func load(

@@ -9,15 +9,14 @@ import Testing
 
 @Suite("Local listening sockets")
 struct ListeningSocketTests {
-  private func socket(_ address: String, _ port: UInt16, user: UInt32 = 0) throws -> ListeningSocket
-  {
+  private func socket(_ address: String, _ port: UInt16, user: UInt32 = 0) throws -> TCPListener {
     let bytes = try #require(IPAddress(address)).bytes
     let text = stride(from: 0, to: bytes.count, by: 4).map { start in
       bytes[start..<start + 4].reversed().map(Self.digits).joined()
     }.joined()
     let localAddress = "\(text):\(Self.digits(UInt8(port >> 8)))\(Self.digits(UInt8(port & 0xff)))"
     let line = "   0: \(localAddress) 00000000:0000 0A 0:0 00:00000000 00000000 \(user) 0 4711 1"
-    return try #require(ListeningSocket(line: line[...]))
+    return try #require(TCPListener(line: line[...]))
   }
 
   private static func digits(_ byte: UInt8) -> String {
@@ -29,11 +28,11 @@ struct ListeningSocketTests {
     let line =
       "   1: 6400007F:1CD3 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 "
       + "1837 1 0000000000000000 100 0 0 10 0"
-    let socket = try #require(ListeningSocket(line: line[...]))
+    let socket = try #require(TCPListener(line: line[...]))
     #expect(socket.address == IPAddress("127.0.0.100") && socket.port == 7379)
     #expect(socket.inode == 1837)
     let connection = line.replacing(" 0A ", with: " 01 ")
-    #expect(ListeningSocket(line: connection[...]) == nil)
+    #expect(TCPListener(line: connection[...]) == nil)
   }
 
   @Test("a wildcard serves every address of its family, :: of both")
@@ -51,7 +50,7 @@ struct ListeningSocketTests {
   private static let (nodeUser, guest): (UInt32, UInt32) = (999, 1000)
 
   private func chosen(
-    _ sockets: [ListeningSocket], installed: Bool = false, readable: Bool = true,
+    _ sockets: [TCPListener], installed: Bool = false, readable: Bool = true,
     as caller: UInt32 = 0
   ) throws -> [Endpoint] {
     let node = MachineCluster.Node(

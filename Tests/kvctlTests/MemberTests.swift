@@ -14,7 +14,7 @@ struct MemberTests {
   ) -> MembershipResponse {
     let members = statuses.sorted { $0.key < $1.key }.map { id, status in
       MembershipResponse.Member(
-        id: NodeID(id), standing: status, peerAddress: "p\(id):1", clientAddress: "c\(id):1",
+        id: NodeID(id), memberStatus: status, peerAddress: "p\(id):1", clientAddress: "c\(id):1",
         disk: DiskIncarnation(id), lag: status == .joining ? 1234 : 0,
         replaces: status == .joining ? NodeID(2) : nil)
     }
@@ -38,7 +38,7 @@ struct MemberTests {
     let waiter = MembershipChangeWaiter(node: NodeID(4), goal: .voter)
     #expect(waiter.state(membership([1: .voter])) == .removed)
     #expect(waiter.state(membership([1: .voter], leader: nil)) == .inProgress(lag: nil))
-    let removal = MembershipChangeWaiter(node: NodeID(4), goal: .stranger)
+    let removal = MembershipChangeWaiter(node: NodeID(4), goal: .nonMember)
     #expect(removal.state(membership([1: .voter])) == .completed)
     #expect(removal.state(membership([1: .voter, 4: .voter])) == .inProgress(lag: 0))
   }

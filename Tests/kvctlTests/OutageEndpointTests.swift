@@ -17,7 +17,7 @@ struct OutageEndpointTests {
     isPrivileged: Bool = true
   ) throws -> LocalNodeLocator {
     let sockets = try listeners.map { endpoint, owner in
-      ListeningSocket(
+      TCPListener(
         address: try #require(IPAddress(endpoint.host)), port: endpoint.port, inode: owner)
     }
     return LocalNodeLocator(

@@ -48,7 +48,7 @@ struct SplitClusterTests {
   @Test("the VIP of a local cluster is checked against its nodes, if they listen")
   func localCluster() throws {
     let line = "0: 0100007F:1CD6 00000000:0000 0A 0:0 0:0 0 0 0 4711 1"
-    let socket = try #require(ListeningSocket(line: line[...]))
+    let socket = try #require(TCPListener(line: line[...]))
     let all = Endpoint.localCluster
     #expect(VIPHolderCheck(all, sockets: [socket]).vips == [all[0]])
     #expect(VIPHolderCheck(all, sockets: []).vips.isEmpty)

@@ -46,7 +46,7 @@ struct TableTests {
   @Test("member ls fits 80 columns, and --wide adds the disk ID")
   func members() {
     let member = MembershipResponse.Member(
-      id: NodeID(12), standing: .joining, peerAddress: "192.168.100.101:7380",
+      id: NodeID(12), memberStatus: .joining, peerAddress: "192.168.100.101:7380",
       clientAddress: "192.168.100.101:7379", disk: DiskIncarnation(.max), lag: 1_234_567,
       replaces: NodeID(11))
     var report = MemberReport(

@@ -12,7 +12,7 @@ struct VIPHistoryTableTests {
     released: UInt64? = nil
   ) -> VIPClaimHistory.Entry {
     VIPClaimHistory.Entry(
-      term: Term(term), claim: VIPClaim(node: NodeID(node), tier: .gate, linger: .zero),
+      term: Term(term), claim: VIPClaim(node: NodeID(node), tier: .fence, releaseDelay: .zero),
       claimedAt: LogTime(milliseconds: claimed), heldAt: held.map { LogTime(milliseconds: $0) },
       releasedAt: released.map { LogTime(milliseconds: $0) })
   }

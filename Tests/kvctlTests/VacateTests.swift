@@ -24,11 +24,12 @@ struct VacateTests {
     let address = try #require(IPAddress("203.0.113.1"))
     var entry = ServiceAddressEntry(ServiceAddress(address, name: "web", policy: .spread))
     entry.hold = AddressAssignment(
-      number: 1, node: NodeID(holder), life: 1, linger: .seconds(2), since: .zero, reason: .free)
+      number: 1, node: NodeID(holder), runID: 1, releaseDelay: .seconds(2), since: .zero,
+      reason: .free)
     var line = ServiceAddressOverview.AddressStatus(entry: entry, mayFail: 1)
     (line.condition, line.pin) = (ServiceAddressCondition(.serving, standbys: standbys), pin)
     let node = ServiceAddressOverview.Candidate(
-      node: NodeID(1), isDrained: isDrained, heardMillisecondsAgo: 0, health: SortedMap())
+      node: NodeID(1), isDrained: isDrained, reportAgeMilliseconds: 0, health: SortedMap())
     return .replied(.services(.overview(ServiceAddressOverview(lines: [line], candidates: [node]))))
   }
 

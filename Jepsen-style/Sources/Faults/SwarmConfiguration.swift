@@ -34,11 +34,11 @@ public struct SwarmConfiguration: Hashable, Sendable {
   public var spares: Int
   /// The heartbeat interval. The next two properties are the minimum and maximum election timeout.
   public var heartbeat: TimeSpan
-  public var electionLeast: TimeSpan
-  public var electionMost: TimeSpan
+  public var minElectionTimeout: TimeSpan
+  public var maxElectionTimeout: TimeSpan
 
   // The minimum and mean one-way network delay.
-  public var delayLeast: TimeSpan
+  public var minDelay: TimeSpan
   public var delayMean: TimeSpan
   /// The number of Raft messages lost per thousand. Client requests forwarded between nodes are not
   /// dropped individually: they travel over streams, where loss appears as a broken connection.
@@ -46,7 +46,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
   public var copyPerMille: UInt64
   public var reorders: Bool
   /// The maximum delay before reconnecting.
-  public var redialMost: TimeSpan
+  public var maxRedialDelay: TimeSpan
 
   // The mean duration of a disk sync.
   public var syncMean: TimeSpan
@@ -79,7 +79,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
   public var hasGuards: Bool
 
   /// Parts per million by which boot clocks may run fast or slow.
-  public var driftMost: UInt64
+  public var maxDrift: UInt64
 
   /// Which nodes offer lease reads.
   public var leaseReads: LeaseReadMode
@@ -140,15 +140,15 @@ public struct SwarmConfiguration: Hashable, Sendable {
       [(50, 300, 600), (50, 300, 600), (10, 80, 160), (100, 500, 1000)].pick(&random)
       as (UInt64, UInt64, UInt64)
     heartbeat = .milliseconds(interval)
-    electionLeast = .milliseconds(minTimeout)
-    electionMost = .milliseconds(maxTimeout)
+    minElectionTimeout = .milliseconds(minTimeout)
+    maxElectionTimeout = .milliseconds(maxTimeout)
     let isNetworkBad = profile.hasNetworkFaults && profile != .hosts && random.chance(3, in: 4)
-    delayLeast = isNetworkBad ? .milliseconds([0, 1, 5, 30].pick(&random)) : .microseconds(100)
+    minDelay = isNetworkBad ? .milliseconds([0, 1, 5, 30].pick(&random)) : .microseconds(100)
     delayMean = isNetworkBad ? .milliseconds([1, 5, 30, 100].pick(&random)) : .microseconds(200)
     lossPerMille = isNetworkBad ? [0, 0, 10, 50, 300].pick(&random) : 0
     copyPerMille = isNetworkBad ? [0, 0, 50, 500].pick(&random) : 0
     reorders = isNetworkBad && random.chance(2, in: 3)
-    redialMost = .milliseconds(isNetworkBad ? [100, 1000].pick(&random) : 100)
+    maxRedialDelay = .milliseconds(isNetworkBad ? [100, 1000].pick(&random) : 100)
     syncMean = .microseconds([200, 1000, 5000, 20_000].pick(&random))
     let slowest = [1, 5, 100].pick(&random) as UInt64
     snapshotFactors = (0..<nodes + spares).map { _ in random.chance(1, in: 2) ? 1 : slowest }
@@ -164,7 +164,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
     tailBytes = [0, 1000, 16 << 10].pick(&random)
     markEntries = [8, 20, 100, 400, 100_000].pick(&random)
     chunkBytes = [700, 4096, 256 << 10].pick(&random)
-    driftMost = profile.hasClockFaults ? [0, 0, 9900, 50_000].pick(&random) : 0
+    maxDrift = profile.hasClockFaults ? [0, 0, 9900, 50_000].pick(&random) : 0
     hasGuards = random.chance(3, in: 4)
     clients = Int([4, 8, 16].pick(&random) as UInt64)
     operationsPerSecond = 100
@@ -179,7 +179,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
     var copy = random
     var separateRandom = copy.split()
     leaseReads =
-      driftMost > Self.driftBound ? .none : [.none, .none, .all, .some].pick(&separateRandom)
+      maxDrift > Self.driftBound ? .none : [.none, .none, .all, .some].pick(&separateRandom)
     weights.drawSeparateWeights(profile, &separateRandom)
     keepsLeader = profile != .calm && separateRandom.chance(1, in: 3)
     manyKeys = separateRandom.chance(1, in: 8) ? 400 : 0

@@ -77,13 +77,15 @@ struct BatchSummaryTests {
   }
 
   @Test("the public counters are those of the situations, and add up")
-  func publicCounters() {
+  func counters() {
     var total = SimulationStatistics()
-    total.installs = 2
-    total.blocked = 1
+    total.situations[.snapshotInstalled] = 2
+    total.exemptions[.electionBlockedByDiskFaults] = 1
     let other = total
     total += other
-    #expect(total.situations[.snapshotInstalled] == 4 && total.blocked == 2)
+    #expect(
+      total.situations[.snapshotInstalled] == 4
+        && total.exemptions[.electionBlockedByDiskFaults] == 2)
     #expect(total.reached == ["snapshotInstalled", "electionBlockedByDiskFaults"])
   }
 }

@@ -1,5 +1,6 @@
 import ClientProtocol
 import Determinism
+import Exemptions
 import Faults
 import RaftTypes
 import TestTraits
@@ -36,10 +37,11 @@ struct CoordinationTests {
       #expect(report.violation == nil, "\(seed)")
       statistics += report.tally
     }
-    #expect(statistics.revisionsWatched > 0 && statistics.watchesResumed > 0)
-    #expect(statistics.leasesEnded > 0 && statistics.locks > 0)
+    #expect(statistics.situations[.revisionWatched] > 0 && statistics.situations[.watchResumed] > 0)
+    #expect(statistics.situations[.leaseExpired] > 0 && statistics.situations[.lockGranted] > 0)
     #expect(
-      statistics.serviceLocks > 0 && statistics.sessionUses > 0 && statistics.leadersObserved > 0)
-    #expect(statistics.leaderBatches > 0)
+      statistics.situations[.serviceLockGranted] > 0 && statistics.situations[.sessionUsed] > 0
+        && statistics.situations[.leaderObserved] > 0)
+    #expect(statistics.situations[.leaderBatchObserved] > 0)
   }
 }

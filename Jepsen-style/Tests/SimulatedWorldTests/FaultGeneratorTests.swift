@@ -80,7 +80,7 @@ struct FaultGeneratorTests {
       let swarm = SwarmConfiguration(.calm, nodes: 3, &random)
       var generator = FaultGenerator(swarm, nodes: nodes, random.split())
       #expect(generator.pause() == nil)
-      #expect(swarm.lossPerMille == 0 && swarm.driftMost == 0)
+      #expect(swarm.lossPerMille == 0 && swarm.maxDrift == 0)
     }
   }
 

@@ -1,3 +1,4 @@
+import Exemptions
 import Faults
 import Histories
 import Properties
@@ -35,7 +36,7 @@ struct SimulationTests {
     #expect(
       FaultClass.allCases.allSatisfy { report.tally.faults[$0] == 0 || expected.contains($0) })
     // A second election occurs if the leader is outside the surviving quorum.
-    #expect(report.tally.elections <= 2)
+    #expect(report.tally.situations[.election] <= 2)
     // Requests rejected during that election and reads of compacted revisions fail legitimately.
     #expect(report.tally.answered * 100 >= report.tally.operations * 95)
   }
@@ -64,8 +65,10 @@ struct SimulationTests {
       total += Simulation(seed: seed, nodes: 3, profile: .disks).run().tally
     }
     #expect(total.faults.missing.count < FaultClass.allCases.count / 2, "\(total.faults.missing)")
-    #expect(total.elections > 10 && total.snapshots > 10 && total.addressMoves > 10)
-    #expect(total.installs > 0 && total.unknown > 0)
+    #expect(
+      total.situations[.election] > 10 && total.situations[.snapshotWritten] > 10
+        && total.situations[.vipClaimed] > 10)
+    #expect(total.situations[.snapshotInstalled] > 0 && total.situations[.unknownOutcome] > 0)
   }
 
   @Test("disks that ignore syncs are detected", .optimized)

@@ -32,12 +32,12 @@ struct InterleavingTests {
     var quiet = ModelChecker(.led, bounds)
     let writes = quiet.run()
     // Genesis, the term's first entry, and both writes.
-    #expect(writes.mostCommitted == 4)
+    #expect(writes.maxCommitted == 4)
     bounds.proposals = 0
     (bounds.expiries, bounds.lingers) = (2, 1)
     bounds.depth = 10
     var contested = ModelChecker(.contested, bounds)
-    #expect(contested.run().mostReigns == 3)
+    #expect(contested.run().maxLeaderships == 3)
   }
 
   @Test("the same bounds give the same states, and more depth more of them")

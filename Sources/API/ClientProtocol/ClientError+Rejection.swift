@@ -16,11 +16,11 @@ extension ClientError {
         (.sessionExpired, "the session is unknown or has expired; open a new one")
       case .staleSequence(let last):
         (.badRequest, "this session has already used sequence number \(last); use a higher one")
-      case .answerForgotten(let revision):
+      case .responseForgotten(let revision):
         (.badRequest, "already applied at revision \(revision.number); its response was not kept")
       case .tooManySessions(let limit):
         (.overloaded, "the limit of \(limit) sessions is reached; retry after some have expired")
-      case .answerTooLong(let limit):
+      case .responseTooLong(let limit):
         (.tooLarge, "the response would exceed \(limit) bytes; use a smaller range or a limit")
       case .comparesTooMuch(let limit): (.tooLarge, Self.comparesTooMuch(limit))
       case .leaseNotFound(let lease):
@@ -58,7 +58,7 @@ extension ClientError {
       case .signInAgain:
         (.unauthenticated, "the user was removed or the password changed; log in again")
       case .forbidden(let privilege): (.permissionDenied, privilege.denialMessage)
-      case .rights(let error): error.codeAndMessage
+      case .auth(let error): error.codeAndMessage
       case .malformed:
         (
           .badRequest,
@@ -74,14 +74,14 @@ extension ClientError {
   private static func outcome(of rejection: StoreRejection) -> Outcome {
     switch rejection {
     // The first request with this sequence number applied the write.
-    case .answerForgotten: .applied
+    case .responseForgotten: .applied
     // An earlier request with this sequence number may have been applied.
     case .staleSequence: .unknown
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .tooManySessions,
-      .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
+      .responseTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
       .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn, .signInAgain, .forbidden,
-      .rights, .servicePinned, .serviceUnsettled,
+      .auth, .servicePinned, .serviceUnsettled,
       .comparesTooMuch, .quotaExceeded, .tooManyQuotas:
       .notApplied
     }
@@ -129,10 +129,10 @@ extension StoreRejection {
     switch self {
     case .tooManySessions, .tooManyLeases, .tooManyOperations: true
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .staleSequence,
-      .answerForgotten, .answerTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
+      .responseForgotten, .responseTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
       .serviceConflict, .serviceOutdated, .servicePinned, .serviceUnsettled,
-      .notSignedIn, .signInAgain, .forbidden, .rights, .comparesTooMuch, .quotaExceeded,
+      .notSignedIn, .signInAgain, .forbidden, .auth, .comparesTooMuch, .quotaExceeded,
       .tooManyQuotas:
       false
     }

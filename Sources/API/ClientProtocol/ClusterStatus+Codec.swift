@@ -69,7 +69,7 @@ extension NodeStatus: BinaryCoded {
     writer.write(keys)
     writer.write(diskBytes)
     writer.write(reachable)
-    standing.write(to: &writer)
+    memberStatus.write(to: &writer)
   }
 
   public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
@@ -83,7 +83,7 @@ extension NodeStatus: BinaryCoded {
       snapshotIndex: LogIndex(try reader.readUInt64()), stateHash: try reader.readUInt64(),
       revision: Revision(try reader.readUInt64()), keys: try reader.readUInt64(),
       diskBytes: try reader.readUInt64(), reachable: try reader.readBool(),
-      standing: try MemberStatus(from: &reader))
+      memberStatus: try MemberStatus(from: &reader))
   }
 }
 
@@ -111,7 +111,7 @@ extension MemberStatus: ByteCodedEnum {
     case .learner: 2
     case .joining: 3
     case .leaving: 4
-    case .stranger: 5
+    case .nonMember: 5
     }
   }
 }

@@ -46,7 +46,7 @@ extension Command: BinaryCoded {
     case .add(let increment): 30 + increment.key.count
     case .settle(let name, _): 30 + name.count
     case .service(let operation): 18 + operation.encodedSize
-    case .rights(let changes): 18 + 128 * changes.count
+    case .auth(let changes): 18 + 128 * changes.count
     case .quota(let quota): 41 + quota.prefix.count
     }
   }
@@ -111,7 +111,7 @@ extension Command: BinaryCoded {
     case .service(let operation):
       writer.write(WireTag.serviceAddress)
       operation.write(to: &writer)
-    case .rights(let changes):
+    case .auth(let changes):
       writer.write(WireTag.authChanges)
       changes.write(to: &writer)
     case .quota(let quota):
@@ -202,7 +202,7 @@ extension Command: BinaryCoded {
       let name = try reader.readSized(limit: Limits.name)
       return .settle(name, sentAgo: try reader.readUInt64())
     case WireTag.serviceAddress: return .service(try ServiceAddressOperation(from: &reader))
-    case WireTag.authChanges: return .rights(try [AuthChange](from: &reader))
+    case WireTag.authChanges: return .auth(try [AuthChange](from: &reader))
     case WireTag.quota: return .quota(try Quota(from: &reader))
     default: throw .unknown("operation", value: UInt64(code))
     }

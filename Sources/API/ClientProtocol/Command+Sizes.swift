@@ -12,8 +12,8 @@ extension Command.Operation {
     case .transaction(let transaction):
       var budget = Limits.steps
       try transaction.checkSizes(&budget)
-    case .rights(let changes):
-      guard changes.count <= Limits.authChanges else { throw ClientError(.rights(.tooMany)) }
+    case .auth(let changes):
+      guard changes.count <= Limits.authChanges else { throw ClientError(.auth(.tooMany)) }
       for change in changes { try change.checkSizes() }
     case .quota(let quota):
       guard quota.prefix.count > SizeLimits.keyBytes else { return }
@@ -81,7 +81,7 @@ extension AuthChange {
   }
 
   private static func check(name: String) throws(ClientError) {
-    guard name.utf8.count <= Limits.userName else { throw ClientError(.rights(.badName)) }
+    guard name.utf8.count <= Limits.userName else { throw ClientError(.auth(.badName)) }
   }
 
   private static func check(bound: Bytes) throws(ClientError) {

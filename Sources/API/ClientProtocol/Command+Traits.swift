@@ -61,7 +61,7 @@ extension Command.Operation {
     case .service: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "change addresses")
     case .raiseRevision:
       FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "raise the revision")
-    case .rights: FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "change users")
+    case .auth: FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "change users")
     case .quota: FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change a quota")
     }
   }
@@ -94,7 +94,7 @@ extension Command.Operation {
     // These operations need no key permissions. The session and idempotency key tables check
     // ownership themselves.
     case .lease(.grant), .session, .settle, Self.timePasses: false
-    case .lease(.pass), .compact, .raiseRevision, .service, .rights, .quota: predicate(.cluster)
+    case .lease(.pass), .compact, .raiseRevision, .service, .auth, .quota: predicate(.cluster)
     }
   }
 

@@ -70,7 +70,7 @@ public struct Command: Hashable, Sendable {
     /// Defines service addresses or assigns them to nodes.
     case service(ServiceAddressOperation)
     /// Atomically changes users, roles and permissions.
-    case rights([AuthChange])
+    case auth([AuthChange])
     /// Sets the quota of a prefix. One without limits removes it.
     indirect case quota(Quota)
 
@@ -205,10 +205,10 @@ public struct CommandResult: Hashable, Sendable {
     case settled(IdempotentWriteStatus)
     /// The service address table was updated as requested.
     case serviceChanged
-    case rightsChanged
+    case authChanged
     case quotaChanged
     /// The command was rejected and changed nothing. If the reason is
-    /// `StoreRejection.answerForgotten`, however, an earlier attempt of the same command was
+    /// `StoreRejection.responseForgotten`, however, an earlier attempt of the same command was
     /// applied.
     case refused(StoreRejection)
   }

@@ -22,7 +22,7 @@ extension CommandResult: BinaryCoded {
     case .put(let previous): 10 + (previous?.encodedSize ?? 0)
     case .deleted(_, let previous): 17 + previous.encodedSize
     case .transaction(let result): 9 + result.encodedSize
-    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .rightsChanged,
+    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .authChanged,
       .quotaChanged:
       18
     case .lease(let lease): 9 + lease.encodedSize
@@ -62,7 +62,7 @@ extension CommandResult: BinaryCoded {
       status.write(to: &writer)
     case .serviceChanged: writer.write(WireTag.serviceChanged)
     case .quotaChanged: writer.write(WireTag.quotaChanged)
-    case .rightsChanged: writer.write(WireTag.permissionsChanged)
+    case .authChanged: writer.write(WireTag.permissionsChanged)
     case .refused(let rejection):
       writer.write(WireTag.rejected)
       rejection.write(to: &writer)
@@ -102,7 +102,7 @@ extension CommandResult: BinaryCoded {
     case WireTag.settled: return .settled(try IdempotentWriteStatus(from: &reader))
     case WireTag.quotaChanged: return .quotaChanged
     case WireTag.serviceChanged: return .serviceChanged
-    case WireTag.permissionsChanged: return .rightsChanged
+    case WireTag.permissionsChanged: return .authChanged
     default: throw .unknown("outcome", value: UInt64(code))
     }
   }

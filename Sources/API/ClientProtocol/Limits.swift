@@ -24,14 +24,14 @@ enum Limits {
   static let claims = 64
   /// Maximum time a node may keep serving the virtual IP after it loses contact with a quorum.
   /// Kernel address lifetimes are on the order of seconds.
-  static let linger = TimeSpan.seconds(60)
+  static let releaseDelay = TimeSpan.seconds(60)
   /// Maximum number of service addresses in a cluster. The vipguard helper keeps several file
   /// descriptors open for each. Performance was measured with 100 addresses.
   static let services = 256
   /// Maximum number of past assignments kept in the history of a service address.
   static let pastAssignments = 16
   /// Maximum time a node may keep serving a service address after its last renewal request.
-  static let serviceLinger = TimeSpan.seconds(120)
+  static let serviceReleaseDelay = TimeSpan.seconds(120)
   /// Maximum number of leases in a command, enough for a large client to renew all its leases at
   /// once.
   static let leases = 10_000

@@ -13,11 +13,11 @@ public enum MemberStatus: String, CaseIterable, Hashable, Sendable {
   /// A voter that stops voting when the joint configuration ends.
   case leaving
   /// Not a member of the cluster.
-  case stranger
+  case nonMember = "stranger"
 
   public init(of node: NodeID, in membership: Membership) {
     guard let member = membership.members[node] else {
-      self = .stranger
+      self = .nonMember
       return
     }
     let staysVoter = membership.voters.contains(node)

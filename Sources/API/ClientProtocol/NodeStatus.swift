@@ -14,7 +14,7 @@ public struct NodeStatus: Hashable, Sendable {
   public var peerAddress: String
   public var role: Role
   /// The node's membership status, according to the node that assembled the cluster status.
-  public var standing: MemberStatus
+  public var memberStatus: MemberStatus
   public var term: Term
   public var lastIndex: LogIndex
   public var commitIndex: LogIndex
@@ -44,14 +44,14 @@ public struct NodeStatus: Hashable, Sendable {
     id: NodeID, pid: UInt32, clientAddress: String, peerAddress: String, role: Role, term: Term,
     lastIndex: LogIndex, commitIndex: LogIndex, appliedIndex: LogIndex, snapshotIndex: LogIndex,
     stateHash: UInt64, revision: Revision, keys: UInt64, diskBytes: UInt64, reachable: Bool,
-    standing: MemberStatus = .voter
+    memberStatus: MemberStatus = .voter
   ) {
     self.id = id
     self.pid = pid
     self.clientAddress = clientAddress
     self.peerAddress = peerAddress
     self.role = role
-    self.standing = standing
+    self.memberStatus = memberStatus
     self.term = term
     self.lastIndex = lastIndex
     self.commitIndex = commitIndex

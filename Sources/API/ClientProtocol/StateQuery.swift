@@ -16,8 +16,8 @@ public enum StateQuery: Hashable, Sendable {
   /// The time at which the given revision was written.
   case writing(of: Revision)
   /// All users, roles and permissions.
-  case rights
-  /// Like `rights`, but lists at most the named user and the named role.
+  case usersAndRoles
+  /// Like `auth`, but lists at most the named user and the named role.
   case auth(user: String? = nil, role: String? = nil)
 }
 
@@ -32,7 +32,7 @@ public enum StateQueryResult: Hashable, Sendable {
   case keys(RangeResult)
   /// A revision and its write time, or nil if that is no longer recorded.
   case moment(RevisionTimestamp?)
-  case rights(AuthView)
+  case auth(AuthView)
 }
 
 /// A revision and the second in which it was written.
@@ -61,7 +61,7 @@ extension StateQuery {
 
   var encodedSize: Int {
     switch self {
-    case .leases, .revision, .writing, .rights: 9
+    case .leases, .revision, .writing, .usersAndRoles: 9
     case .auth(let user, let role): 11 + (user?.utf8.count ?? 0) + (role?.utf8.count ?? 0)
     case .lease(_, let key): 13 + key.count
     case .operation(let name, _): 13 + name.count
@@ -92,7 +92,7 @@ extension StateQuery {
     case .writing(let revision):
       writer.write(WireTag.writeTime)
       writer.write(revision.number)
-    case .rights: writer.write(WireTag.permissions)
+    case .usersAndRoles: writer.write(WireTag.permissions)
     case .auth(let user, let role):
       writer.write(WireTag.auth)
       for name in [user, role] { writer.write(optional: name) { $0.write(text: $1) } }
@@ -119,7 +119,7 @@ extension StateQuery {
       self = .keys(keys)
     case WireTag.revision: self = .revision(at: LogTime(milliseconds: try reader.readUInt64()))
     case WireTag.writeTime: self = .writing(of: Revision(try reader.readUInt64()))
-    case WireTag.permissions: self = .rights
+    case WireTag.permissions: self = .usersAndRoles
     case WireTag.auth:
       let user = try reader.readBool() ? try reader.readText(limit: Limits.userName) : nil
       let role = try reader.readBool() ? try reader.readText(limit: Limits.userName) : nil
@@ -146,7 +146,7 @@ extension StateQueryResult {
     case .operation: 10
     case .keys(let found): 1 + found.encodedSize
     case .moment: 18
-    case .rights(let permissions): 1 + permissions.encodedSize
+    case .auth(let permissions): 1 + permissions.encodedSize
     }
   }
 
@@ -173,7 +173,7 @@ extension StateQueryResult {
         $0.write($1.revision.number)
         $0.write($1.time.milliseconds)
       }
-    case .rights(let permissions):
+    case .auth(let permissions):
       writer.write(WireTag.permissions)
       permissions.write(to: &writer)
     }
@@ -194,7 +194,7 @@ extension StateQueryResult {
       self = .leases(leases, more: more)
     case WireTag.operation: self = .operation(try IdempotentWriteStatus(from: &reader))
     case WireTag.keys: self = .keys(try RangeResult(from: &reader))
-    case WireTag.permissions: self = .rights(try AuthView(from: &reader))
+    case WireTag.permissions: self = .auth(try AuthView(from: &reader))
     case WireTag.timestamp:
       guard try reader.readBool() else {
         self = .moment(nil)

@@ -43,9 +43,9 @@ extension StoreRejection {
     case .duplicateKey: (WireTag.duplicateKey, 0)
     case .sessionExpired: (WireTag.sessionExpired, 0)
     case .staleSequence(let last): (WireTag.staleSequence, last)
-    case .answerForgotten(let revision): (WireTag.responseForgotten, revision.number)
+    case .responseForgotten(let revision): (WireTag.responseForgotten, revision.number)
     case .tooManySessions(let limit): (WireTag.tooManySessions, limit)
-    case .answerTooLong(let limit): (WireTag.responseTooLong, limit)
+    case .responseTooLong(let limit): (WireTag.responseTooLong, limit)
     case .comparesTooMuch(let limit): (WireTag.comparesTooMuch, limit)
     case .leaseNotFound(let lease): (WireTag.leaseNotFound, lease.number)
     case .malformed: (WireTag.malformed, 0)
@@ -60,7 +60,7 @@ extension StoreRejection {
     case .notSignedIn: (WireTag.notSignedIn, 0)
     case .signInAgain: (WireTag.signInAgain, 0)
     case .forbidden(let privilege): (WireTag.forbidden, UInt64(privilege.rawValue))
-    case .rights(let error): (WireTag.authChangeRejected, UInt64(error.rawValue))
+    case .auth(let error): (WireTag.authChangeRejected, UInt64(error.rawValue))
     case .quotaExceeded: (WireTag.quotaExceeded, 0)
     case .tooManyQuotas(let limit): (WireTag.tooManyQuotas, limit)
     case .serviceNotFound: (WireTag.serviceNotFound, 0)
@@ -87,9 +87,9 @@ extension StoreRejection {
     case WireTag.duplicateKey: self = .duplicateKey
     case WireTag.sessionExpired: self = .sessionExpired
     case WireTag.staleSequence: self = .staleSequence(last: number)
-    case WireTag.responseForgotten: self = .answerForgotten(Revision(number))
+    case WireTag.responseForgotten: self = .responseForgotten(Revision(number))
     case WireTag.tooManySessions: self = .tooManySessions(limit: number)
-    case WireTag.responseTooLong: self = .answerTooLong(limit: number)
+    case WireTag.responseTooLong: self = .responseTooLong(limit: number)
     case WireTag.comparesTooMuch: self = .comparesTooMuch(limit: number)
     case WireTag.leaseNotFound: self = .leaseNotFound(LeaseID(number))
     case WireTag.malformed: self = .malformed
@@ -112,7 +112,7 @@ extension StoreRejection {
       guard let error = UInt8(exactly: number).flatMap({ AuthChangeError(rawValue: $0) }) else {
         throw .unknown("auth change error", value: number)
       }
-      self = .rights(error)
+      self = .auth(error)
     case WireTag.quotaExceeded: self = .quotaExceeded(try Quota(from: &reader))
     case WireTag.tooManyQuotas: self = .tooManyQuotas(limit: number)
     case WireTag.serviceNotFound: self = .serviceNotFound

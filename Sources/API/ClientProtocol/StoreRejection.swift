@@ -13,11 +13,11 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case staleSequence(last: UInt64)
   /// This sequence number was already applied at the given revision, but its response was too large
   /// to cache.
-  case answerForgotten(Revision)
+  case responseForgotten(Revision)
   /// The session limit is reached. Retry after some sessions have expired.
   case tooManySessions(limit: UInt64)
   /// The requested previous values exceed `limit` bytes. Retry without them.
-  case answerTooLong(limit: UInt64)
+  case responseTooLong(limit: UInt64)
   /// The transaction's comparisons and reads of old revisions could scan more than `limit` keys or
   /// versions. A large compared value counts as several keys.
   case comparesTooMuch(limit: UInt64)
@@ -65,7 +65,7 @@ public enum StoreRejection: Error, Hashable, Sendable {
   /// The caller lacks this privilege.
   case forbidden(Privilege)
   /// A change to users or roles was rejected.
-  case rights(AuthChangeError)
+  case auth(AuthChangeError)
   /// The bytes do not decode as a command that this version supports.
   case malformed
 }

@@ -13,7 +13,7 @@ public enum FencingTier: String, CaseIterable, Hashable, Sendable {
   case lifetime
   /// A packet filter blocks the address's traffic when a timeout expires. The resolution is one
   /// millisecond.
-  case gate
+  case fence = "gate"
   /// An operator-supplied program moves the address. Assigning it to one node must remove it from
   /// all others.
   case command
@@ -24,7 +24,7 @@ public enum FencingTier: String, CaseIterable, Hashable, Sendable {
     case .none: 0
     case .loopback: 1
     case .lifetime: 2
-    case .gate: 3
+    case .fence: 3
     case .command: 4
     }
   }
@@ -40,12 +40,12 @@ public struct VIPClaim: BinaryCoded, Hashable, Sendable {
   public let tier: FencingTier
   /// How long the claimant may keep serving the address after its last contact with a quorum,
   /// measured on its own clock.
-  public let linger: TimeSpan
+  public let releaseDelay: TimeSpan
 
-  public init(node: NodeID, tier: FencingTier, linger: TimeSpan) {
+  public init(node: NodeID, tier: FencingTier, releaseDelay: TimeSpan) {
     self.node = node
     self.tier = tier
-    self.linger = linger
+    self.releaseDelay = releaseDelay
   }
 
   public var encodedSize: Int { 17 }
@@ -53,14 +53,14 @@ public struct VIPClaim: BinaryCoded, Hashable, Sendable {
   public func write(to writer: inout ByteWriter) {
     writer.write(node.number)
     tier.write(to: &writer)
-    writer.write(linger.nanoseconds)
+    writer.write(releaseDelay.nanoseconds)
   }
 
   public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     node = NodeID(try reader.readUInt64())
     tier = try FencingTier(from: &reader)
-    linger = TimeSpan(nanoseconds: try reader.readUInt64())
-    guard linger <= Limits.linger else {
+    releaseDelay = TimeSpan(nanoseconds: try reader.readUInt64())
+    guard releaseDelay <= Limits.releaseDelay else {
       throw .inconsistent("an address claim has an expiry time above the limit")
     }
   }

@@ -46,7 +46,7 @@ public struct VIPClaimHistory: Hashable, Sendable {
   /// The newest `Limits.claims` claims, in ascending term order.
   public private(set) var entries: [Entry]
   /// Summarizes the old claims that were dropped from `entries`: the longest time
-  /// (`VIPClaim.linger`) for which any of their nodes might still serve the virtual IP.
+  /// (`VIPClaim.releaseDelay`) for which any of their nodes might still serve the virtual IP.
   public private(set) var forgotten: TimeSpan
 
   public init(entries: [Entry] = [], forgotten: TimeSpan = .zero) {
@@ -62,7 +62,7 @@ public struct VIPClaimHistory: Hashable, Sendable {
     // If the dropped entry's leader acquired the virtual IP, all earlier holders had stopped
     // serving it by then. The wait time kept for those holders can therefore be reset.
     if dropped.heldAt != nil { forgotten = .zero }
-    if dropped.releasedAt == nil { forgotten = max(forgotten, dropped.claim.linger) }
+    if dropped.releasedAt == nil { forgotten = max(forgotten, dropped.claim.releaseDelay) }
   }
 
   /// Records that the leader of `term` acquired or released the address.
@@ -85,11 +85,11 @@ public struct VIPClaimHistory: Hashable, Sendable {
   /// a quorum's last contact with any leader. Only claims from terms before `term` are considered.
   ///
   /// If a leader acquired the address, all claims before its own had already ended. Every remaining
-  /// claim contributes its `linger`, unless it was released or belongs to `node`, which gave up the
+  /// claim contributes its `releaseDelay`, unless it was released or belongs to `node`, which gave up the
   /// address when it lost leadership.
   /// - Parameter released: A claim known to be released, although the release is not in the log
   ///   yet.
-  public func linger(
+  public func releaseDelay(
     before term: Term, for node: NodeID, released: VIPRelease? = nil
   ) -> TimeSpan {
     var longest = TimeSpan.zero
@@ -99,7 +99,7 @@ public struct VIPClaimHistory: Hashable, Sendable {
       let isReleased =
         entry.releasedAt != nil
         || released == VIPRelease(term: entry.term, by: entry.claim.node)
-      if !isReleased, entry.claim.node != node { longest = max(longest, entry.claim.linger) }
+      if !isReleased, entry.claim.node != node { longest = max(longest, entry.claim.releaseDelay) }
       if entry.heldAt != nil || isReleased { return longest }
     }
     return max(longest, forgotten)

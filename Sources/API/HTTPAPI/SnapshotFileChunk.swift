@@ -7,7 +7,7 @@ package struct SnapshotReadRequest: Hashable, Sendable {
   package var position: LogPosition?
   /// The byte offset in the file.
   package var offset: UInt64
-  /// The maximum number of bytes to read. Set by `SnapshotDownload`.
+  /// The maximum number of bytes to read. Set by `SnapshotFileStream`.
   package var count = 0
 
   package init(position: LogPosition?, offset: UInt64) {

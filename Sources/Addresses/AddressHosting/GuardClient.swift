@@ -103,14 +103,14 @@ struct GuardClient: Sendable {
     guard id != nil else { return reopenAt }
     let retry = min(
       updateRejection?.retryAt.ifAfter(now) ?? .distantFuture, pin.retryAt.ifAfter(now))
-    return conditions.reduce(min(answerDeadline, failureExpiry, retry)) {
+    return conditions.reduce(min(replyDeadline, failureExpiry, retry)) {
       min($0, ($1.observedAt + HostCondition.validity).ifAfter(now))
     }
   }
 
-  private var answerDeadline: Instant {
-    guard let unansweredSince else { return pin.answerDeadline }
-    let wait = isStoppingUnit ? HostCondition.validity : Limits.minAnswerTime
+  private var replyDeadline: Instant {
+    guard let unansweredSince else { return pin.replyDeadline }
+    let wait = isStoppingUnit ? HostCondition.validity : Limits.minReplyTime
     return max(confirmedUntil, unansweredSince + wait)
   }
 
@@ -123,13 +123,13 @@ struct GuardClient: Sendable {
     if id == nil, context.now >= reopenAt {
       let id = context.makeID()
       self.id = id
-      failureExpiry = context.now + Limits.minAnswerTime
+      failureExpiry = context.now + Limits.minReplyTime
       context.perform(.open(id, endpoint, handshake: handshake))
     }
     if context.now >= failureExpiry { (failure, failureExpiry) = (nil, .distantFuture) }
-    guard context.now >= answerDeadline else { return nil }
+    guard context.now >= replyDeadline else { return nil }
     // After a pause of this process, the answer may be waiting in the socket.
-    if !hasExtendedWait, context.now > answerDeadline + Limits.maxTimerDelay {
+    if !hasExtendedWait, context.now > replyDeadline + Limits.maxTimerDelay {
       (unansweredSince, hasExtendedWait) = (context.now, true)
       return nil
     }

@@ -3,7 +3,7 @@ internal import Determinism
 enum Limits {
   /// The least time that vipguard gets to answer, even if the lease ends sooner. A request may be
   /// sent just before the end of a lease, and the fence does not depend on the answer.
-  static let minAnswerTime = TimeSpan.milliseconds(250)
+  static let minReplyTime = TimeSpan.milliseconds(250)
   /// A deadline that is noticed later than this shows that kvnode itself was not running.
   static let maxTimerDelay = TimeSpan.milliseconds(10)
   /// How long a starting node waits for vipguard, which normally answers within milliseconds.

@@ -141,7 +141,7 @@ package struct VIPHost: HostReconciler, Sendable {
       context.log(.info, "vipguard rejected the VIP claim in term \(term.number): \(rejection)")
       context.report(.vip(.refused(term, VIPClaimRejection(rejection))))
     case .lost(let term, let loss):
-      if loss == .expired, tier == .gate, drain == nil { isPaused = true } else { stopServing() }
+      if loss == .expired, tier == .fence, drain == nil { isPaused = true } else { stopServing() }
       let pause = isPaused ? "; its connections may continue if it is renewed soon" : ""
       context.log(
         isPaused ? .warning : .error, "lost the VIP in term \(term.number): \(loss)\(pause)")
@@ -221,7 +221,7 @@ package struct VIPHost: HostReconciler, Sendable {
   }
 
   private var tier: FencingTier {
-    !channel.isReady ? .none : missingFence == nil ? .gate : .lifetime
+    !channel.isReady ? .none : missingFence == nil ? .fence : .lifetime
   }
 
   private mutating func reportTier() {

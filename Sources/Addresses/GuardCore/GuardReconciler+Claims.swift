@@ -95,7 +95,7 @@ extension GuardReconciler {
       refuse(claim.term, on: channel, rejection)
       return nil
     }
-    let lease = HeldLease(claim.term, until: claim.until, at: kernel.now())
+    let lease = AddressLease(claim.term, until: claim.until, at: kernel.now())
     channel.phase = .holding(lease)
     awaitForwarding(of: channel, installed: released.forwarding(of: channel.addresses[0]))
     adoptForwarding(of: channel)

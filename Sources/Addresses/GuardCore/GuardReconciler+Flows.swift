@@ -117,7 +117,7 @@ extension GuardReconciler {
   }
 
   /// Restores one chunk. A failure costs only those connections, and never the address.
-  func restoreFlows(of channel: GuardChannel, under lease: HeldLease) {
+  func restoreFlows(of channel: GuardChannel, under lease: AddressLease) {
     guard let bytes = lease.unrestored.popFirst(), let chunk = try? FlowChunk(decoding: bytes[...])
     else { return }
     let (address, start) = (channel.addresses[0], kernel.now())

@@ -48,7 +48,7 @@ extension GuardReconciler {
     for channel in candidates { schedule(channel) }
   }
 
-  private func maintain(_ channel: GuardChannel, under lease: HeldLease) {
+  private func maintain(_ channel: GuardChannel, under lease: AddressLease) {
     do throws(HostNetworkError) {
       if lease.needsAdding { try addAddresses(of: channel, under: lease) }
     } catch {
@@ -64,7 +64,7 @@ extension GuardReconciler {
     log.attempt { () throws(HostNetworkError) in try kernel.tickle(flows) }
   }
 
-  func addAddresses(of channel: GuardChannel, under lease: HeldLease) throws(HostNetworkError) {
+  func addAddresses(of channel: GuardChannel, under lease: AddressLease) throws(HostNetworkError) {
     let seconds = channel.hello.lifetimeSeconds
     // Renewals in between extend only the fence, because refreshing an address wakes every netlink
     // listener on the host.
@@ -76,7 +76,7 @@ extension GuardReconciler {
     lease.isInherited = false
   }
 
-  func add(_ placements: [AddressPlacement], of channel: GuardChannel, under lease: HeldLease)
+  func add(_ placements: [AddressPlacement], of channel: GuardChannel, under lease: AddressLease)
     throws(HostNetworkError)
   {
     for placement in placements where kernel.now() < lease.until {
@@ -145,7 +145,7 @@ extension GuardReconciler {
 
   /// Takes addresses out of a lease.
   func retire(
-    _ placements: [AddressPlacement], of channel: GuardChannel, under lease: HeldLease,
+    _ placements: [AddressPlacement], of channel: GuardChannel, under lease: AddressLease,
     resetting: Bool
   ) {
     for placement in placements {

@@ -59,7 +59,8 @@ extension GuardReconciler {
     return nil
   }
 
-  private func restoreExpiry(of channel: GuardChannel, _ lease: HeldLease) throws(HostNetworkError)
+  private func restoreExpiry(of channel: GuardChannel, _ lease: AddressLease)
+    throws(HostNetworkError)
   {
     try rules.update(to: desiredRules)
     try addAddresses(of: channel, under: lease)
@@ -76,7 +77,7 @@ extension GuardReconciler {
 
   // MARK: Releasing
 
-  func retirePin(of channel: GuardChannel, under lease: HeldLease) {
+  func retirePin(of channel: GuardChannel, under lease: AddressLease) {
     releases.pinned.append(channel.addresses)
     observations.request()
     // An inherited pin may have no placements yet.
@@ -144,7 +145,7 @@ extension GuardReconciler {
     guard record.address == address, channel.addresses.allSatisfy({ channels[$0] == nil }) else {
       throw HostNetworkError("it names an address of another group")
     }
-    let lease = HeldLease(record.pin.term, until: .distantFuture, at: kernel.now())
+    let lease = AddressLease(record.pin.term, until: .distantFuture, at: kernel.now())
     (channel.phase, channel.forwarding, channel.isFenced) = (
       .holding(lease), record.forwarding, true
     )

@@ -71,7 +71,7 @@ extension GuardReconciler {
 
   func advancePathChecks() {
     let known = paths.watched
-    for (channel, result) in paths.step(in: host, canHear: listener.failure == nil) {
+    for (channel, result) in paths.step(in: host, canReceive: listener.failure == nil) {
       send(.path(result), on: channel)
     }
     if !known.elementsEqual(paths.watched, by: ==) { updateListener() }
@@ -102,7 +102,7 @@ extension GuardReconciler {
     send(.announced(lease.term, at: kernel.now()), on: channel)
   }
 
-  func announceBurst(of channel: GuardChannel, under lease: HeldLease) {
+  func announceBurst(of channel: GuardChannel, under lease: AddressLease) {
     announce(channel.placements, of: channel)
     lease.announcements.advanceBurst(at: kernel.now())
   }
@@ -110,7 +110,7 @@ extension GuardReconciler {
   /// Announces at most one address: the VIP if it is due, or else the most overdue one.
   func announcePeriodically() {
     let now = kernel.now()
-    var next: (channel: GuardChannel, lease: HeldLease, at: Instant)?
+    var next: (channel: GuardChannel, lease: AddressLease, at: Instant)?
     for channel in channels.all {
       guard let lease = channel.lease else { continue }
       let due = lease.announcements.refreshAt

@@ -96,7 +96,7 @@ extension GuardReconciler {
 
   /// The addresses count as released until all are up, so that a failure leaves nothing behind.
   private func bringUp(
-    _ added: [AddressPlacement], of channel: GuardChannel, under lease: HeldLease
+    _ added: [AddressPlacement], of channel: GuardChannel, under lease: AddressLease
   )
     throws(HostNetworkError)
   {

@@ -10,12 +10,12 @@ package struct AddressLeasePolicy: Hashable, Sendable {
   package let lease: TimeSpan
   /// How long after the last quorum acknowledgement the host may still serve the VIP, even if its
   /// processes crash or freeze.
-  package let linger: TimeSpan
+  package let releaseDelay: TimeSpan
 
-  package init(tier: FencingTier, lease: TimeSpan, linger: TimeSpan) {
+  package init(tier: FencingTier, lease: TimeSpan, releaseDelay: TimeSpan) {
     self.tier = tier
     self.lease = lease
-    self.linger = linger
+    self.releaseDelay = releaseDelay
   }
 
   /// Derives the policy from the fencing tier, which is the mechanism that stops this host from
@@ -29,13 +29,13 @@ package struct AddressLeasePolicy: Hashable, Sendable {
   package init(_ tier: FencingTier, minElectionTimeout: TimeSpan, lifetime: TimeSpan = .seconds(2))
   {
     let lease = minElectionTimeout.shortened
-    let linger: TimeSpan =
+    let releaseDelay: TimeSpan =
       switch tier {
       case .none, .loopback, .command: .zero
-      case .gate: lease
+      case .fence: lease
       case .lifetime: lease + lifetime + .milliseconds(1300)
       }
-    self.init(tier: tier, lease: lease, linger: linger)
+    self.init(tier: tier, lease: lease, releaseDelay: releaseDelay)
   }
 
   /// Whether a new leader must wait for all earlier VIP leases to expire before acquiring the VIP.
@@ -43,7 +43,7 @@ package struct AddressLeasePolicy: Hashable, Sendable {
   /// the VIP.
   package var waitsForPreviousHolder: Bool {
     switch tier {
-    case .gate, .lifetime: true
+    case .fence, .lifetime: true
     case .none, .loopback, .command: false
     }
   }

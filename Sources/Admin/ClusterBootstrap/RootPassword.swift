@@ -40,7 +40,7 @@ package struct RootPassword {
     let changes: [AuthChange] = [
       .addUser("root", password: record), .grant(role: "root", to: "root"), .enable,
     ]
-    return Command(.rights(changes)).encoded()[...]
+    return Command(.auth(changes)).encoded()[...]
   }
 
   /// Writes the password file, replacing any existing one.

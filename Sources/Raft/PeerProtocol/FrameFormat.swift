@@ -3,18 +3,18 @@ internal import ClientProtocol
 internal import EntryFormat
 internal import RaftTypes
 
-/// The frame type on the wire. `answer` is the handshake response, `pieceRequest` and `pieceReply`
+/// The frame type on the wire. `response` is the handshake response, `chunkRequest` and `chunkReply`
 /// carry snapshot repair chunks, and `lastWord` is a `SignedAddressReleaseNotice`.
 package enum FrameKind: UInt8, Sendable, CaseIterable {
   case hello = 1
-  case answer = 2
+  case response = 2
   case raft = 3
   case forward = 4
   case forwardReply = 5
   case statusRequest = 6
   case statusReply = 7
-  case pieceRequest = 8
-  case pieceReply = 9
+  case chunkRequest = 8
+  case chunkReply = 9
   case addressReleased = 10
   case flows = 11
   case holdReleased = 32
@@ -90,9 +90,9 @@ extension PeerFrame {
     case .statusRequest(let call): Self.write(call, .statusRequest, to: &writer)
     case .statusReply(let call): Self.write(call, .statusReply, to: &writer)
     case .chunkRequest(let request):
-      FrameFormat.write(.pieceRequest, to: &writer) { request.write(to: &$0) }
+      FrameFormat.write(.chunkRequest, to: &writer) { request.write(to: &$0) }
     case .chunkReply(let chunk):
-      FrameFormat.write(.pieceReply, to: &writer) { chunk.write(to: &$0) }
+      FrameFormat.write(.chunkReply, to: &writer) { chunk.write(to: &$0) }
     case .addressReleased(let term):
       FrameFormat.write(.addressReleased, to: &writer) { $0.write(term.number) }
     case .assignmentReleased(let number):
@@ -115,7 +115,7 @@ extension PeerFrame {
   /// Decodes `raw`, sharing its buffer.
   package init(_ raw: RawFrame) throws(PeerError) {
     switch raw.kind {
-    case .hello, .answer, .lastWord: throw .unexpected(raw.kind)
+    case .hello, .response, .lastWord: throw .unexpected(raw.kind)
     case .raft:
       do { self = .raft(try MessageFormat.read(raw.body)) } catch {
         throw .malformed(.raft, error)
@@ -124,7 +124,7 @@ extension PeerFrame {
     case .forwardReply: self = .forwardReply(try Self.call(raw))
     case .statusRequest: self = .statusRequest(try Self.call(raw))
     case .statusReply: self = .statusReply(try Self.call(raw))
-    case .pieceRequest, .pieceReply: self = try Self.chunk(raw)
+    case .chunkRequest, .chunkReply: self = try Self.chunk(raw)
     case .addressReleased: self = .addressReleased(try Self.term(raw))
     case .holdReleased: self = .assignmentReleased(try Self.term(raw).number)
     case .flows: self = .flows(try Self.read(raw, VIPConnectionUpdate.init(from:)))
@@ -162,7 +162,7 @@ extension PeerFrame {
     var reader = ByteReader(raw.body)
     do {
       let frame: PeerFrame =
-        raw.kind == .pieceRequest
+        raw.kind == .chunkRequest
         ? .chunkRequest(try SnapshotChunkRequest(from: &reader))
         : .chunkReply(try SnapshotRepairChunk(from: &reader))
       try reader.finish()

@@ -23,7 +23,7 @@ extension Handshake {
   }
 
   package static func write(_ response: Response, to writer: inout ByteWriter) {
-    FrameFormat.write(.answer, to: &writer) {
+    FrameFormat.write(.response, to: &writer) {
       $0.write(magic)
       switch response {
       case .welcome(let level, let identity):
@@ -44,8 +44,8 @@ extension Handshake {
 
   /// - Throws: `.unexpected` for another frame kind, `.malformed` for an invalid body.
   package static func response(_ raw: RawFrame) throws(PeerError) -> Response {
-    guard raw.kind == .answer else { throw .unexpected(raw.kind) }
-    do { return try readResponse(raw.body) } catch { throw .malformed(.answer, error) }
+    guard raw.kind == .response else { throw .unexpected(raw.kind) }
+    do { return try readResponse(raw.body) } catch { throw .malformed(.response, error) }
   }
 
   private static func readHello(_ body: Bytes) throws(BinaryDecodingError) -> Hello {

@@ -115,7 +115,7 @@ extension MessageFormat {
     }
     var reply = HeartbeatReply(
       round: round, mark: checksum, applied: applied, needsState: needsState,
-      isFit: flags & HeartbeatFlags.isFit != 0, loyalty: votePromise)
+      isFit: flags & HeartbeatFlags.isFit != 0, stickiness: votePromise)
     reply.isFallback = flags & HeartbeatFlags.isFallback != 0
     return reply
   }
@@ -123,7 +123,7 @@ extension MessageFormat {
   private static func readPositions(
     from reader: inout ByteReader
   ) throws(BinaryDecodingError) -> [LogPosition] {
-    let count = try reader.readCount(limit: RepairRequest.most)
+    let count = try reader.readCount(limit: RepairRequest.maxPositions)
     var positions: [LogPosition] = []
     for _ in 0..<count {
       let position = try reader.readPosition()
@@ -139,7 +139,7 @@ extension MessageFormat {
     from reader: inout ByteReader
   ) throws(BinaryDecodingError) -> RepairReply {
     let absent = try readPositions(from: &reader)
-    let count = try reader.readCount(limit: RepairRequest.most)
+    let count = try reader.readCount(limit: RepairRequest.maxPositions)
     var entries: [Entry] = []
     for _ in 0..<count {
       let entry = try EntryFormat.read(from: &reader)

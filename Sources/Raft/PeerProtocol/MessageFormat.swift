@@ -146,13 +146,13 @@ enum MessageFormat {
     write(reply.mark, to: &writer)
     writer.write(reply.applied.number)
     writer.write(reply.needsState)
-    // `loyalty` is how long the follower promises not to vote. Write it only if it is nonzero, so
+    // `stickiness` is how long the follower promises not to vote. Write it only if it is nonzero, so
     // that older builds can still decode the reply when lease reads are disabled.
-    let hasVotePromise = reply.loyalty > .zero
+    let hasVotePromise = reply.stickiness > .zero
     writer.write(
       (reply.isFit ? HeartbeatFlags.isFit : 0) | (reply.isFallback ? HeartbeatFlags.isFallback : 0)
         | (hasVotePromise ? HeartbeatFlags.hasVotePromise : 0))
-    if hasVotePromise { writer.write(reply.loyalty.nanoseconds) }
+    if hasVotePromise { writer.write(reply.stickiness.nanoseconds) }
   }
 
   /// The flag bits of a heartbeat reply.

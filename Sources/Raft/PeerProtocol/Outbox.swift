@@ -18,7 +18,7 @@ package struct Outbox: Sendable {
     /// Bulk frames dropped because the outbox was full.
     package var droppedBulk = 0
     /// The number of request and reply frames rejected because the outbox was full.
-    package var refusedCalls = 0
+    package var rejectedCalls = 0
   }
 
   package private(set) var counters = FrameCounters()
@@ -59,7 +59,7 @@ package struct Outbox: Sendable {
       let byteLimit = if case .forwardReply = frame { Limits.replyBytes } else { Limits.callBytes }
       guard size <= Limits.callBytes, callBytes + size <= byteLimit, callCount < Limits.callFrames
       else {
-        counters.refusedCalls += 1
+        counters.rejectedCalls += 1
         return false
       }
       callBytes += size

@@ -132,7 +132,7 @@ public struct Membership: Hashable, Sendable {
   }
 
   /// The maximum number of members.
-  public static var most: Int { Limits.members }
+  public static var maxMembers: Int { Limits.members }
 
   public var isJoint: Bool { outgoing != nil }
 

@@ -154,14 +154,14 @@ public struct HeartbeatReply: Hashable, Sendable {
   /// The duration for which this voter promises not to vote, measured on its own clock from when it
   /// received the heartbeat. The promise does not apply to a leadership transfer. Zero means no
   /// promise (§6.4.1).
-  public let loyalty: TimeSpan
+  public let stickiness: TimeSpan
 
   public init(
     round: UInt64, mark: StateChecksum?, applied: LogIndex, needsState: Bool = false,
-    isFit: Bool = true, loyalty: TimeSpan = .zero
+    isFit: Bool = true, stickiness: TimeSpan = .zero
   ) {
     self.isFit = isFit
-    self.loyalty = loyalty
+    self.stickiness = stickiness
     self.round = round
     self.mark = mark
     self.applied = applied
@@ -233,11 +233,11 @@ public struct ReadIndexReply: Hashable, Sendable {
 /// A request for log entries that are corrupt on the sender's disk. A position uniquely identifies
 /// an entry (§5.3, Log Matching), so any member may supply it.
 public struct RepairRequest: Hashable, Sendable {
-  /// The requested positions in ascending order, limited to `RepairRequest.most`.
+  /// The requested positions in ascending order, limited to `RepairRequest.maxPositions`.
   public let wanted: [LogPosition]
 
   /// The maximum number of positions per request.
-  public static var most: Int { Limits.repairs }
+  public static var maxPositions: Int { Limits.repairs }
 
   public init(wanted: [LogPosition]) { self.wanted = wanted }
 }

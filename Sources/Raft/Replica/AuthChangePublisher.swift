@@ -15,11 +15,11 @@ struct AuthChangePublisher: Sendable {
 
   /// - Returns: Whether `ReplicaState.isIsolated` changed.
   mutating func reconcile(_ node: inout ReplicaState) -> Bool {
-    if publishedHash != node.store.rightsHash {
-      publishedHash = node.store.rightsHash
-      node.effects.permissions = node.store.rights
+    if publishedHash != node.store.authHash {
+      publishedHash = node.store.authHash
+      node.effects.permissions = node.store.auth
     }
-    let isLeaderless = node.store.asksWhoCalls && node.core.leader == nil
+    let isLeaderless = node.store.requiresAuthentication && node.core.leader == nil
     leaderlessSince = isLeaderless ? leaderlessSince ?? node.now : nil
     let deadline = leaderlessSince.map { $0 + Self.timeout } ?? .distantFuture
     let wasIsolated = node.isIsolated

@@ -10,7 +10,7 @@ extension RecoveredRaftState {
     let covered: LogPosition?
     let isStateValid: Bool
     switch recovery.state {
-    case .sound(let file):
+    case .intact(let file):
       (snapshot, covered, isStateValid) = (file?.descriptor, file?.descriptor.position, true)
     case .lost(let lost):
       (snapshot, covered, isStateValid) = (lost.descriptor, lost.position, false)
@@ -30,7 +30,7 @@ extension RecoveredRaftState {
     }
     self.init(
       ballot: recovery.ballot, incarnation: recovery.identity.incarnation, snapshot: snapshot,
-      base: base, slots: slots, stateIsSound: isStateValid)
+      base: base, slots: slots, isStateValid: isStateValid)
     (possiblyTornFrom, lostEnd) = (recovery.possiblyTornFrom, recovery.lostEnd)
     unloadedWeights = Array(recovery.unloadedWeights.dropFirst(recovery.slots.count - slots.count))
     if let shutdown { adopt(shutdown) }

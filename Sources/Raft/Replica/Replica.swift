@@ -213,7 +213,7 @@ package struct Replica: Sendable {
     case .recordDamaged(let first, let last): state.repairRecord(first, last)
     case .logRead(let request, let entries):
       entriesReadBack += UInt64(entries.count)
-      state.queue.inputs.append(.recalled(request, entries))
+      state.queue.inputs.append(.readBack(request, entries))
     case .repair(let position, let progress):
       snapshots.repairer.progressed(position, progress, &state)
     case .repairChunkRead(let repairChunk, let peer): state.send(.chunkReply(repairChunk), to: peer)
@@ -408,7 +408,7 @@ package struct Replica: Sendable {
       state.effects.storage.append(.log(write))
     }
     for envelope in output.messages { state.send(.raft(envelope), to: envelope.to) }
-    if let rare = output.seldom {
+    if let rare = output.rare {
       hardStates.hold(rare.afterBallot)
       if let snapshot = rare.install { install(snapshot) }
     }
@@ -419,17 +419,17 @@ package struct Replica: Sendable {
       applier.append(output.committed)
       applyBacklog()
     }
-    if let rare = output.seldom { handleRejections(rare) }
+    if let rare = output.rare { handleRejections(rare) }
     for read in output.readsReady {
       state.readFloor.learn(readIndex: read.index)
       if read.ticket != MonotonicReadBarrier.requestID { requests.handleReadReady(read, &state) }
     }
     leaseReads += UInt64(output.leaseReads)
-    if let rare = output.seldom { execute(rare) }
+    if let rare = output.rare { execute(rare) }
   }
 
   private mutating func handleRejections(_ rare: CopyOnWriteBox<Effects.RareEffects>) {
-    for rejection in rare.refusedProposals {
+    for rejection in rare.rejectedProposals {
       maintenance.wasRejected(rejection.ticket, &state)
       snapshots.wasRejected(rejection.ticket, at: state.now)
       requests.wasRejected(rejection, &state)
@@ -440,11 +440,11 @@ package struct Replica: Sendable {
       snapshots.invalidate(from: quarantine.found.index, &state)
       requests.failWaitingReads(.corruptState, &state)
     }
-    for rejection in rare.refusedChanges { requests.wasRejected(rejection, &state) }
+    for rejection in rare.rejectedChanges { requests.wasRejected(rejection, &state) }
   }
 
   private mutating func execute(_ rare: CopyOnWriteBox<Effects.RareEffects>) {
-    for rejection in rare.refusedReads {
+    for rejection in rare.rejectedReads {
       if rejection.ticket == MonotonicReadBarrier.requestID {
         state.readFloor.queryFailed(retryAt: state.now + state.settings.consensus.heartbeat)
       } else {
@@ -453,7 +453,7 @@ package struct Replica: Sendable {
     }
     for chunk in rare.chunks { snapshots.store(chunk, &state) }
     for send in rare.snapshotSends { snapshots.sender.request(send, &state) }
-    for request in rare.recalls { state.effects.snapshots.append(.readLog(request)) }
+    for request in rare.logReads { state.effects.snapshots.append(.readLog(request)) }
     if !rare.restored.isEmpty { state.rewrite(rare.restored) }
     state.effects.events += rare.discarded.map { .discarded($0) }
     discards += UInt64(rare.discarded.count)
@@ -662,7 +662,7 @@ extension Replica {
 
   /// Entries that a leader has reported as committed and this node has not applied. They may not
   /// even be in its log yet.
-  package var lag: Int { state.core.chosen.distance(from: state.store.appliedIndex) }
+  package var lag: Int { state.core.knownCommit.distance(from: state.store.appliedIndex) }
 
   /// Whether an entry of the current term has been applied. Until then `lag` may be too low,
   /// because a new leader's heartbeats cap the commit index at what this node has acknowledged.
@@ -755,7 +755,7 @@ extension Replica {
   /// A snapshot of the applied state for a backup, or nil if the state is invalid.
   package var backup: (SnapshotDescriptor, StoreView)? {
     let index = state.store.appliedIndex
-    guard state.core.stateIsSound, index > .zero, let term = state.core.log.term(at: index) else {
+    guard state.core.isStateValid, index > .zero, let term = state.core.log.term(at: index) else {
       return nil
     }
     return state.snapshot(at: LogPosition(term: term, index: index), state.store.appliedTime)

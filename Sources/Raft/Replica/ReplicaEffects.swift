@@ -72,7 +72,7 @@ package enum ReplicaEvent: Hashable, Sendable {
   case leaderless(Term)
   case wroteSnapshot(LogPosition, bytes: UInt64)
   case installedSnapshot(LogPosition)
-  case refusedSnapshot(LogPosition, reason: String)
+  case rejectedSnapshot(LogPosition, reason: String)
   /// A corrupt snapshot file is being repaired from peers' copies.
   case repairSnapshot(LogPosition)
   case repairedSnapshot(LogPosition, chunks: UInt64)

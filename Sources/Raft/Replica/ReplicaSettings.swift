@@ -50,17 +50,17 @@ package struct ReplicaSettings: Sendable {
     self.peerAddress = peerAddress
     self.virtualAddress = virtualAddress
     addressLeasePolicy = virtualAddress.map { _ in
-      AddressLeasePolicy(.loopback, minElectionTimeout: consensus.electionLeast)
+      AddressLeasePolicy(.loopback, minElectionTimeout: consensus.minElectionTimeout)
     }
   }
 
   /// How long a call waits for a leader before it fails. Allows for three election attempts.
-  var leaderTimeout: TimeSpan { consensus.electionMost * 3 }
+  var leaderTimeout: TimeSpan { consensus.maxElectionTimeout * 3 }
   /// How long a status request waits for other nodes: several round trips, but short enough for
   /// interactive use.
   var statusTimeout: TimeSpan { .milliseconds(250) }
   /// How long a stopping leader waits for its successor.
-  var stopTimeout: TimeSpan { drainTimeout + consensus.electionMost * 2 }
+  var stopTimeout: TimeSpan { drainTimeout + consensus.maxElectionTimeout * 2 }
   /// How long the replica waits for client connections to drain. The server's own limit is shorter.
   var drainTimeout: TimeSpan { .milliseconds(2500) }
 }

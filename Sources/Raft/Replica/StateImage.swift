@@ -17,7 +17,7 @@ package struct StateImage: Hashable, Sendable {
   /// - Parameter backlog: The next entries to apply, which the log may have dropped from memory.
   init?(_ node: ReplicaState, backlog: ArraySlice<Entry>, adoptions: Int?) {
     let (applied, log) = (node.store.appliedIndex, node.core.log)
-    guard node.core.stateIsSound else { return nil }
+    guard node.core.isStateValid else { return nil }
     snapshot = log.term(at: applied).flatMap {
       applied > .zero
         ? node.snapshot(at: LogPosition(term: $0, index: applied), node.store.appliedTime)?.0 : nil

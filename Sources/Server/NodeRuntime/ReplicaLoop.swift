@@ -218,7 +218,7 @@ where Files: Sendable {
         repaired the snapshot at index \(position.index.number) with \(chunks) chunks from other \
         nodes
         """)
-    case .refusedSnapshot(let position, let reason):
+    case .rejectedSnapshot(let position, let reason):
       log.error("rejected the snapshot at index \(position.index.number): \(reason)")
     case .changedLevel(let level):
       log.notice(

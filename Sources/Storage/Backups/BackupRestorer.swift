@@ -182,7 +182,7 @@ extension Store {
   /// Whether the store has never held a key and has no service addresses, users or roles. The root
   /// user and role are ignored, because a secure cluster is created with them.
   fileprivate var isUnused: Bool {
-    let accounts = rights(for: .cluster)
+    let accounts = auth(for: .cluster)
     let names = accounts.users.map(\.name) + accounts.roles.map(\.name)
     return revision == Store().revision && services.entries.isEmpty
       && names.allSatisfy { $0 == AuthChange.root }

@@ -216,7 +216,7 @@ public struct Store: Sendable {
       return result(
         contents.services.apply(
           operation, at: contents.appliedIndex, time: contents.appliedTime))
-    case .rights(let changes):
+    case .auth(let changes):
       return result(contents.auth.apply(changes, uniqueID: contents.uniqueID))
     case .quota(let quota): return execute(quota)
     case .settle(let name, let sentAgo): return resolve(name, sentAgo: sentAgo, for: user)

@@ -11,21 +11,21 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
   /// `program` is the command name.
   case owner(pid: Int32, own: Int32, program: String)
   /// A process that locked the file by other means, such as flock(1).
-  case stranger(pid: Int32, program: String)
+  case otherProgram(pid: Int32, program: String)
   /// A process that is not visible, such as one in another container or on another host.
   case unseen
 
   /// The holder's PID in the caller's namespace, if it is visible.
   public var pid: Int32? {
     switch self {
-    case .owner(let pid, _, _), .stranger(let pid, _): pid
+    case .owner(let pid, _, _), .otherProgram(let pid, _): pid
     case .unseen: nil
     }
   }
 
   public var description: String {
     switch self {
-    case .owner(let pid, _, let program), .stranger(let pid, let program):
+    case .owner(let pid, _, let program), .otherProgram(let pid, let program):
       "process \(pid) (\(program))"
     case .unseen: "a process in another container or on another machine"
     }
@@ -45,7 +45,7 @@ public enum LockHolder: Hashable, Sendable, CustomStringConvertible {
     self =
       process.own == recordedPID
       ? .owner(pid: pid, own: process.own, program: process.name)
-      : .stranger(pid: pid, program: process.name)
+      : .otherProgram(pid: pid, program: process.name)
   }
 
   private static var selfPIDInProc: Int32? {

@@ -98,7 +98,7 @@ package struct LogFileKeeper<Files: FileSystem> {
         openFiles[path] = try? open(path)
         return true
       }
-      let condemned = SnapshotFormat.quarantinedPath(snapshot.position)
+      let condemned = SnapshotFileFormat.quarantinedPath(snapshot.position)
       if try files.statusIfExists(of: condemned) != nil { return true }
     }
     let isIntact = status != nil ? try hasOwnContents(path) : false
@@ -184,7 +184,7 @@ package struct LogFileKeeper<Files: FileSystem> {
       let (log, files) = (keeper.log, keeper.files)
       // Without its hard state, a node that crashes before the end disowns its acknowledgments.
       if entries != nil { try WriteAheadLog.forgetPromises(files) }
-      let path = SnapshotFormat.path(base)
+      let path = SnapshotFileFormat.path(base)
       var kept: [SnapshotFile] = []
       if let snapshot {
         // The snapshot thread may be writing the same snapshot, under the usual temporary name.

@@ -24,7 +24,8 @@ public struct LogInspection<Files: FileSystem> {
       visit(.ballot(hardState, lostCopies: lost))
     }
     let syncedEnd = SyncedEndFile.read(files)
-    let snapshots = try names(OnDiskFormat.snapshotDirectory).compactMap(SnapshotFormat.position)
+    let snapshots = try names(OnDiskFormat.snapshotDirectory).compactMap(
+      SnapshotFileFormat.position)
     for position in snapshots.sorted(by: { $0.index < $1.index }) {
       reportingErrors(visit) { () throws(LogError) in try inspectSnapshot(position, visit) }
     }
@@ -64,7 +65,7 @@ public struct LogInspection<Files: FileSystem> {
   private func inspectSnapshot(
     _ position: LogPosition, _ visit: (LogInspectionResult) -> Void
   ) throws(LogError) {
-    let reader = try SnapshotReader(files, path: SnapshotFormat.path(position))
+    let reader = try SnapshotReader(files, path: SnapshotFileFormat.path(position))
     let lost = try reader.findCorruptHeaderCopy()
     visit(
       .snapshot(

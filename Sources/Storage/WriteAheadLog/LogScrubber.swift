@@ -13,7 +13,7 @@ public struct LogScrubber<Files: FileSystem> {
 
   /// The positions of the snapshots on disk, newest first.
   public func snapshots() throws(LogError) -> [LogPosition] {
-    try names(OnDiskFormat.snapshotDirectory).compactMap(SnapshotFormat.position)
+    try names(OnDiskFormat.snapshotDirectory).compactMap(SnapshotFileFormat.position)
       .sorted { $0.index > $1.index }
   }
 

@@ -28,7 +28,7 @@ public struct MemberAddressOverrides: Hashable, Sendable {
     var endpoints: [MemberEndpoints] = []
     for (number, line) in text.split(separator: "\n").enumerated() {
       let fields = line.split(separator: " ")
-      guard fields.count == 3, let id = UInt64(fields[0]), endpoints.count < Membership.most,
+      guard fields.count == 3, let id = UInt64(fields[0]), endpoints.count < Membership.maxMembers,
         fields[1].utf8.count <= Limits.address, fields[2].utf8.count <= Limits.address
       else {
         throw .damaged(

@@ -28,7 +28,7 @@ public struct Recovery: Equatable, Sendable {
   /// the required snapshot is corrupt.
   public var snapshot: SnapshotFile? {
     switch state {
-    case .sound(let snapshot): snapshot
+    case .intact(let snapshot): snapshot
     case .lost: nil
     }
   }
@@ -38,7 +38,7 @@ public struct Recovery: Equatable, Sendable {
 public enum RecoveredState: Equatable, Sendable {
   /// The state can be restored from the snapshot, or, if that is nil, by replaying the log from
   /// entry 1.
-  case sound(SnapshotFile?)
+  case intact(SnapshotFile?)
   /// The log starts after a snapshot that cannot be restored, and no older snapshot can be used
   /// instead. The node can store and acknowledge entries and vote, but cannot apply entries until
   /// it gets a valid snapshot.

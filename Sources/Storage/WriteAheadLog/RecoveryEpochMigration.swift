@@ -107,7 +107,7 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
       let pathPrefix = isInstalled ? "" : "\(prepared)/"
       return (pathPrefix, try names(in: pathPrefix + directory))
     }
-    guard let position = found.compactMap(SnapshotFormat.position).first else {
+    guard let position = found.compactMap(SnapshotFileFormat.position).first else {
       throw .damaged(
         CorruptionReport(
           path: prepared, offset: 0, finding: "the new data has no snapshot",
@@ -116,7 +116,8 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
             + "directory, then run the recovery again"
         ))
     }
-    return try SnapshotReader(files, path: pathPrefix + SnapshotFormat.path(position)).descriptor
+    return try SnapshotReader(files, path: pathPrefix + SnapshotFileFormat.path(position))
+      .descriptor
   }
 
   /// Durably archives the old data and installs the new data. Safe to retry after an interruption.

@@ -29,7 +29,7 @@ struct SnapshotDirectory {
       throw LogError(error)
     }
     // Sort numerically by index and term; the lexical order of file names differs (pitfall 34).
-    let found = names.compactMap(SnapshotFormat.FileName.init).sorted { a, b in
+    let found = names.compactMap(SnapshotFileFormat.FileName.init).sorted { a, b in
       (a.position.index, a.position.term, b.isQuarantined ? 1 : 0)
         > (b.position.index, b.position.term, a.isQuarantined ? 1 : 0)
     }
@@ -54,7 +54,7 @@ struct SnapshotDirectory {
     let newestIndex = usable.first?.descriptor.position.index ?? .zero
     unfinished = names.filter { name in
       name.hasSuffix(".partial")
-        || SnapshotFormat.receivingIndex(name: name).map { $0 <= newestIndex } ?? false
+        || SnapshotFileFormat.receivingIndex(name: name).map { $0 <= newestIndex } ?? false
     }.map { OnDiskFormat.snapshotDirectory + "/" + $0 }
   }
 
@@ -63,7 +63,7 @@ struct SnapshotDirectory {
     _ notes: inout [LogRecoveryDiagnostic],
     restoring restore: (inout SnapshotReader<Files>) throws(LogError) -> Void
   ) throws(LogError) -> SnapshotFile? {
-    let path = SnapshotFormat.path(position)
+    let path = SnapshotFileFormat.path(position)
     do throws(LogError) {
       var reader = try SnapshotReader(files, path: path)
       guard reader.descriptor.position == position else {
@@ -97,7 +97,7 @@ struct SnapshotDirectory {
   // Describes a snapshot that cannot be restored. Its header is still read if possible, because the
   // header contains the cluster membership.
   private static func lost<Files: FileSystem>(
-    _ files: Files, _ name: SnapshotFormat.FileName, _ cluster: ClusterID
+    _ files: Files, _ name: SnapshotFileFormat.FileName, _ cluster: ClusterID
   ) -> UnrestorableSnapshot {
     let descriptor = (try? SnapshotReader(files, path: name.path))?.descriptor
     let matches = descriptor?.position == name.position && descriptor?.cluster == cluster

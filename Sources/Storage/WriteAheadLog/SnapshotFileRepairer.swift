@@ -34,26 +34,28 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
   private var isComplete = false
 
   /// The number of bytes to request from a peer: enough for any header, chunk or trailer.
-  public static var pieceSize: Int { SnapshotFormat.chunkPrefix + SnapshotFormat.storedLimit }
+  public static var storedChunkSize: Int {
+    SnapshotFileFormat.chunkPrefix + SnapshotFileFormat.storedLimit
+  }
 
   /// Opens the corrupt snapshot for verification from its first byte.
   public init(_ files: Files, _ position: LogPosition) throws(LogError) {
     self.files = files
     self.position = position
     do {
-      file = try files.open(SnapshotFormat.path(position))
+      file = try files.open(SnapshotFileFormat.path(position))
     } catch {
       throw LogError(error)
     }
   }
 
-  /// Reads up to `pieceSize` bytes of the local snapshot file for a peer that is repairing the same
+  /// Reads up to `storedChunkSize` bytes of the local snapshot file for a peer that is repairing the same
   /// snapshot. The bytes are not verified here, because the peer checks them.
-  public static func piece(
+  public static func storedChunk(
     _ files: Files, _ position: LogPosition, at offset: Int
   ) throws(LogError) -> [UInt8] {
     do {
-      return try files.open(SnapshotFormat.path(position)).read(pieceSize, at: offset)
+      return try files.open(SnapshotFileFormat.path(position)).read(storedChunkSize, at: offset)
     } catch {
       throw LogError(error)
     }
@@ -95,7 +97,7 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
     do {
       try file.write(header[...], at: 0)
       try file.sync()
-      try SnapshotFormat.writeTail(header: header, after: offset, to: file)
+      try SnapshotFileFormat.writeTail(header: header, after: offset, to: file)
     } catch {
       throw LogError(error)
     }
@@ -112,10 +114,10 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
     if header.isEmpty {
       let size = (try? file.size()) ?? 0
       return try? SnapshotHeader.find(
-        in: file, size: size, path: SnapshotFormat.path(position)
+        in: file, size: size, path: SnapshotFileFormat.path(position)
       ).1
     }
-    guard let prefix = try? file.read(SnapshotFormat.chunkPrefix, at: offset),
+    guard let prefix = try? file.read(SnapshotFileFormat.chunkPrefix, at: offset),
       let length = Self.length(prefix[...])
     else { return nil }
     return try? file.read(length, at: offset)
@@ -128,7 +130,7 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
     guard let length = Self.length(bytes), length <= bytes.count else { return nil }
     let element = bytes.prefix(length)
     if Self.isTrailer(element) {
-      guard Array(element) == SnapshotFormat.trailer(totals, previous: checksum) else {
+      guard Array(element) == SnapshotFileFormat.trailer(totals, previous: checksum) else {
         return nil
       }
       isComplete = true
@@ -136,7 +138,7 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
       return length
     }
     let prefix = element.prefix(8)
-    let frame = element.dropFirst(SnapshotFormat.chunkPrefix)
+    let frame = element.dropFirst(SnapshotFileFormat.chunkPrefix)
     let sum = Checksum.crc32c(frame, seed: Checksum.crc32c(prefix, seed: checksum))
     guard sum == ByteReader.littleEndian32(element.dropFirst(8).prefix(4)),
       let raw = try? LZ4.decompressFrame(frame, limit: Limits.snapshotChunk),
@@ -164,11 +166,11 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
 
   // The length of the chunk or trailer that `bytes` begin with.
   private static func length(_ bytes: Bytes) -> Int? {
-    if isTrailer(bytes) { return SnapshotFormat.trailerSize }
+    if isTrailer(bytes) { return SnapshotFileFormat.trailerSize }
     guard let raw = ByteReader.littleEndian32(bytes.prefix(4)), raw <= Limits.snapshotChunk,
       let stored = ByteReader.littleEndian32(bytes.dropFirst(4).prefix(4)),
-      stored <= SnapshotFormat.storedLimit
+      stored <= SnapshotFileFormat.storedLimit
     else { return nil }
-    return SnapshotFormat.chunkPrefix + Int(stored)
+    return SnapshotFileFormat.chunkPrefix + Int(stored)
   }
 }

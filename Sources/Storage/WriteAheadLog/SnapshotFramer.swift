@@ -11,7 +11,7 @@ package struct SnapshotFramer: Sendable {
   private var backoff = CompressionBackoff()
 
   package init(_ descriptor: SnapshotDescriptor) {
-    header = SnapshotFormat.header(descriptor)
+    header = SnapshotFileFormat.header(descriptor)
     size = header.count
     checksum = Checksum.crc32c(header)
   }
@@ -21,7 +21,7 @@ package struct SnapshotFramer: Sendable {
   package mutating func chunk(_ raw: Bytes) -> [UInt8] {
     precondition((1...Limits.snapshotChunk).contains(raw.count), "a chunk of \(raw.count) bytes")
     let shouldCompress = backoff.shouldAttempt()
-    let chunk = SnapshotFormat.chunk(
+    let chunk = SnapshotFileFormat.chunk(
       raw, previous: checksum, level: shouldCompress ? .full : .least)
     if shouldCompress {
       backoff.recordAttempt(
@@ -34,7 +34,7 @@ package struct SnapshotFramer: Sendable {
   }
 
   package var footer: [UInt8] {
-    let trailer = SnapshotFormat.trailer(totals, previous: checksum)
-    return trailer + SnapshotFormat.tail(after: size + trailer.count, header: header)
+    let trailer = SnapshotFileFormat.trailer(totals, previous: checksum)
+    return trailer + SnapshotFileFormat.tail(after: size + trailer.count, header: header)
   }
 }

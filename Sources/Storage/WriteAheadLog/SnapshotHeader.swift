@@ -20,10 +20,11 @@ enum SnapshotHeader {
   /// Parses a header at the start of `bytes`. Returns its descriptor and raw bytes, or nil if it is
   /// invalid.
   static func parse(_ bytes: Bytes) -> (SnapshotDescriptor, [UInt8])? {
-    guard let length = try? descriptorLength(Array(bytes.prefix(SnapshotFormat.headerPrefix)), "")
+    guard
+      let length = try? descriptorLength(Array(bytes.prefix(SnapshotFileFormat.headerPrefix)), "")
     else { return nil }
-    let header = bytes.prefix(SnapshotFormat.headerPrefix + length + 4)
-    guard header.count == SnapshotFormat.headerPrefix + length + 4 else { return nil }
+    let header = bytes.prefix(SnapshotFileFormat.headerPrefix + length + 4)
+    guard header.count == SnapshotFileFormat.headerPrefix + length + 4 else { return nil }
     return try? decode(Array(header), "")
   }
 
@@ -32,7 +33,7 @@ enum SnapshotHeader {
   private static func findTail(
     in file: some StoredFile, size: Int, path: String
   ) -> (SnapshotDescriptor, [UInt8])? {
-    let longest = SnapshotFormat.headerPrefix + Limits.snapshotHeader + 4
+    let longest = SnapshotFileFormat.headerPrefix + Limits.snapshotHeader + 4
     let last = (size - 1) / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize
     for offset in stride(from: last, through: max(1, size - longest), by: -OnDiskFormat.sectorSize)
     {
@@ -46,10 +47,10 @@ enum SnapshotHeader {
   private static func read(
     _ file: some StoredFile, at offset: Int, _ path: String
   ) throws(LogError) -> (SnapshotDescriptor, [UInt8]) {
-    let prefix = try bytes(file, SnapshotFormat.headerPrefix, at: offset, path)
+    let prefix = try bytes(file, SnapshotFileFormat.headerPrefix, at: offset, path)
     let length = try descriptorLength(prefix, path)
     return try decode(
-      bytes(file, SnapshotFormat.headerPrefix + length + 4, at: offset, path), path)
+      bytes(file, SnapshotFileFormat.headerPrefix + length + 4, at: offset, path), path)
   }
 
   private static func decode(
@@ -65,13 +66,13 @@ enum SnapshotHeader {
     guard version == OnDiskFormat.version else {
       throw .unsupportedVersion(path: path, found: version, supported: OnDiskFormat.version)
     }
-    var reader = ByteReader(checked.dropFirst(SnapshotFormat.headerPrefix))
+    var reader = ByteReader(checked.dropFirst(SnapshotFileFormat.headerPrefix))
     do {
       let descriptor = try MembershipFormat.readSnapshot(from: &reader)
       try reader.finish()
       return (descriptor, header)
     } catch {
-      throw corruptionError(path, SnapshotFormat.headerPrefix, "descriptor: \(error)")
+      throw corruptionError(path, SnapshotFileFormat.headerPrefix, "descriptor: \(error)")
     }
   }
 
@@ -79,7 +80,7 @@ enum SnapshotHeader {
     _ prefix: [UInt8], _ path: String
   ) throws(LogError) -> Int {
     var reader = ByteReader(prefix)
-    guard let magic = try? reader.readUInt32(), magic == SnapshotFormat.magic else {
+    guard let magic = try? reader.readUInt32(), magic == SnapshotFileFormat.magic else {
       throw corruptionError(path, 0, "no snapshot begins here")
     }
     guard (try? reader.readUInt16()) != nil, let zero = try? reader.readUInt16(),

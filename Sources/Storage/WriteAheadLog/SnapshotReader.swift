@@ -22,7 +22,7 @@ public struct SnapshotReader<Files: FileSystem> {
 
   /// Opens the finished snapshot of `position`. Throws like `init(_:path:)`.
   public init(_ files: Files, snapshot position: LogPosition) throws(LogError) {
-    try self.init(files, path: SnapshotFormat.path(position))
+    try self.init(files, path: SnapshotFileFormat.path(position))
   }
 
   /// Opens the file and reads either copy of its header. Throws `.damaged` if both are corrupt.
@@ -61,7 +61,7 @@ public struct SnapshotReader<Files: FileSystem> {
   /// of a corrupt chunk, or of a trailer whose totals do not match.
   public mutating func next() throws(LogError) -> [UInt8]? {
     guard !isFinished else { return nil }
-    let prefix = try Self.read(file, path, SnapshotFormat.chunkPrefix, at: offset)
+    let prefix = try Self.read(file, path, SnapshotFileFormat.chunkPrefix, at: offset)
     guard ByteReader.littleEndian32(prefix[..<4]) != 0 else {
       try readTrailer()
       return nil
@@ -78,7 +78,7 @@ public struct SnapshotReader<Files: FileSystem> {
         path, offset, "chunk has \(raw.count) raw bytes instead of \(length)")
     }
     totals.add(raw[...])
-    offset += SnapshotFormat.chunkPrefix + frame.count
+    offset += SnapshotFileFormat.chunkPrefix + frame.count
     return raw
   }
 
@@ -92,7 +92,7 @@ public struct SnapshotReader<Files: FileSystem> {
   /// Whether both header copies are intact. Call only after `next` has returned nil.
   public func hasBothHeaders() throws(LogError) -> Bool {
     precondition(isFinished, "SnapshotReader: \(path) was not read to its end")
-    return try corruptHeaderOffset(offset + SnapshotFormat.trailerSize) == nil
+    return try corruptHeaderOffset(offset + SnapshotFileFormat.trailerSize) == nil
   }
 
   /// Whether the file ends with the second copy of its header, which a truncated file does not.
@@ -115,14 +115,14 @@ public struct SnapshotReader<Files: FileSystem> {
   ) throws(LogError) -> (copy: Int, isWritten: Bool)? {
     try restore(&self)
     while try next() != nil {}
-    let end = offset + SnapshotFormat.trailerSize
+    let end = offset + SnapshotFileFormat.trailerSize
     guard let corruptOffset = try corruptHeaderOffset(end) else { return nil }
     do {
       if corruptOffset == 0 {
         try file.write(header[...], at: 0)
         try file.sync()
       } else {
-        try SnapshotFormat.writeTail(header: header, after: end, to: file)
+        try SnapshotFileFormat.writeTail(header: header, after: end, to: file)
       }
       return (corruptOffset == 0 ? 0 : 1, true)
     } catch {
@@ -143,7 +143,7 @@ public struct SnapshotReader<Files: FileSystem> {
     reader.totals = SnapshotTrailerTotals()
     reader.isFinished = false
     while try reader.next() != nil {}
-    return reader.offset + SnapshotFormat.trailerSize
+    return reader.offset + SnapshotFileFormat.trailerSize
   }
 
   private func corruptHeaderOffset(_ end: Int) throws(LogError) -> Int? {
@@ -152,7 +152,7 @@ public struct SnapshotReader<Files: FileSystem> {
     } catch {
       return 0
     }
-    let tail = SnapshotFormat.tail(after: end, header: header)
+    let tail = SnapshotFileFormat.tail(after: end, header: header)
     let isIntact = size == end + tail.count && (try? file.read(tail.count, at: end)) == tail
     return isIntact ? nil : end
   }
@@ -171,7 +171,7 @@ public struct SnapshotReader<Files: FileSystem> {
 
   /// Like `fileBytes`, but first verifies the file through the requested range and throws
   /// `.damaged` if it is corrupt. Verification is incremental across calls.
-  public mutating func soundBytes(_ count: Int, at offset: Int) throws(LogError) -> [UInt8] {
+  public mutating func verifiedBytes(_ count: Int, at offset: Int) throws(LogError) -> [UInt8] {
     while !isFinished, self.offset < offset + count, try next() != nil {}
     return try fileBytes(count, at: offset)
   }
@@ -181,11 +181,11 @@ public struct SnapshotReader<Files: FileSystem> {
   public static func condemn(_ files: Files, from index: LogIndex) throws(LogError) {
     do {
       for name in try files.list(OnDiskFormat.snapshotDirectory) {
-        guard let position = SnapshotFormat.position(name: name), position.index >= index else {
+        guard let position = SnapshotFileFormat.position(name: name), position.index >= index else {
           continue
         }
         try files.rename(
-          SnapshotFormat.path(position), to: SnapshotFormat.quarantinedPath(position))
+          SnapshotFileFormat.path(position), to: SnapshotFileFormat.quarantinedPath(position))
       }
       try files.syncDirectory(OnDiskFormat.snapshotDirectory)
     } catch {
@@ -199,9 +199,9 @@ public struct SnapshotReader<Files: FileSystem> {
     guard let raw = ByteReader.littleEndian32(prefix[..<4]),
       let stored = ByteReader.littleEndian32(prefix[4..<8]),
       let claimed = ByteReader.littleEndian32(prefix[8...]),
-      raw <= UInt32(Limits.snapshotChunk), stored <= UInt32(SnapshotFormat.storedLimit)
+      raw <= UInt32(Limits.snapshotChunk), stored <= UInt32(SnapshotFileFormat.storedLimit)
     else { throw Self.corruptionError(path, offset, "chunk lengths are out of bounds") }
-    let start = offset + SnapshotFormat.chunkPrefix
+    let start = offset + SnapshotFileFormat.chunkPrefix
     let frame = try Self.read(file, path, Int(stored), at: start)
     let sum = Checksum.crc32c(frame, seed: Checksum.crc32c(prefix[..<8], seed: checksum))
     guard sum == claimed else {
@@ -212,8 +212,8 @@ public struct SnapshotReader<Files: FileSystem> {
   }
 
   private mutating func readTrailer() throws(LogError) {
-    let trailer = try Self.read(file, path, SnapshotFormat.trailerSize, at: offset)
-    guard trailer == SnapshotFormat.trailer(totals, previous: checksum) else {
+    let trailer = try Self.read(file, path, SnapshotFileFormat.trailerSize, at: offset)
+    guard trailer == SnapshotFileFormat.trailer(totals, previous: checksum) else {
       throw Self.corruptionError(path, offset, "the trailer does not match the chunks")
     }
     isFinished = true

@@ -22,10 +22,10 @@ public struct SnapshotReceiver<Files: FileSystem> {
     self.files = files
     self.descriptor = descriptor
     self.size = size
-    path = SnapshotFormat.receivingPath(descriptor.position, size: size)
+    path = SnapshotFileFormat.receivingPath(descriptor.position, size: size)
     do {
       for name in try files.list(OnDiskFormat.snapshotDirectory)
-      where SnapshotFormat.receivingIndex(name: name) != nil {
+      where SnapshotFileFormat.receivingIndex(name: name) != nil {
         let other = OnDiskFormat.snapshotDirectory + "/" + name
         if other != path { try files.removeIfExists(other) }
       }
@@ -74,7 +74,7 @@ public struct SnapshotReceiver<Files: FileSystem> {
   /// - Precondition: all bytes were received.
   public mutating func finish() throws(LogError) -> SnapshotFile {
     precondition(received == size, "SnapshotReceiver: \(received) of \(size) bytes of \(path)")
-    let final = SnapshotFormat.path(descriptor.position)
+    let final = SnapshotFileFormat.path(descriptor.position)
     do {
       try file.sync()
     } catch {

@@ -30,7 +30,7 @@ public struct SnapshotWriter<Files: FileSystem> {
     self.files = files
     self.descriptor = descriptor
     maxUnsyncedBytes = isAlone ? Limits.snapshotUnsyncedAtShutdown : Limits.snapshotUnsynced
-    path = name ?? SnapshotFormat.path(descriptor.position)
+    path = name ?? SnapshotFileFormat.path(descriptor.position)
     directory = name == nil ? OnDiskFormat.snapshotDirectory : ""
     partial = path + ".partial"
     framer = SnapshotFramer(descriptor)

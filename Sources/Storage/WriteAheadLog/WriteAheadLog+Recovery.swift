@@ -95,7 +95,7 @@ extension WriteAheadLog {
   package static func setAsideSnapshots(_ files: Files, from index: LogIndex) throws(LogError) {
     let directory = OnDiskFormat.snapshotDirectory
     do {
-      for name in try files.list(directory).compactMap(SnapshotFormat.FileName.init)
+      for name in try files.list(directory).compactMap(SnapshotFileFormat.FileName.init)
       where name.position.index >= index {
         let (number, term) = (name.position.index.number, name.position.term.number)
         try files.rename(name.path, to: "\(directory)/forked-\(number)-\(term)")
@@ -184,7 +184,7 @@ extension WriteAheadLog {
     }
     if logContains(newest), logContains(start), isReadable {
       if snapshotDirectory.lost != nil { notes.append(.fellBack(to: start)) }
-      return (.sound(usable), .contiguous)
+      return (.intact(usable), .contiguous)
     }
     // The first index of the log, or of its next entry when it is empty.
     let first = log.slots.first?.position.index ?? log.base.index.next
@@ -203,7 +203,7 @@ extension WriteAheadLog {
     }
     let continuity = logContains(newest) ? LogContinuity.contiguous : .replaced(by: newest)
     if continuity != .contiguous { notes.append(.logReplaced(by: newest)) }
-    guard let lost = snapshotDirectory.lost else { return (.sound(usable), continuity) }
+    guard let lost = snapshotDirectory.lost else { return (.intact(usable), continuity) }
     notes.append(.stateLost(at: lost.position))
     return (.lost(lost), continuity)
   }

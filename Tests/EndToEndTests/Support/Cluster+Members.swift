@@ -35,7 +35,7 @@ extension Cluster {
       guard let membership = try? await client.members(), membership.leader != nil,
         membership.isCommitted, !membership.isJoint
       else { return nil }
-      return membership[NodeID(UInt64(id))]?.standing ?? .stranger == expected ? true : nil
+      return membership[NodeID(UInt64(id))]?.memberStatus ?? .nonMember == expected ? true : nil
     }
   }
 
@@ -47,7 +47,7 @@ extension Cluster {
       _ = try await eventually("node \(id) sees \(expected)") { () -> Bool? in
         guard let status = try? await nodeClient.status() else { return nil }
         last = [:]
-        for node in status.nodes { last[node.id.number] = node.standing }
+        for node in status.nodes { last[node.id.number] = node.memberStatus }
         return last == expected ? true : nil
       }
     } catch {

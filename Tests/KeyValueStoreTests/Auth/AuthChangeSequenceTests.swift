@@ -41,8 +41,8 @@ struct AuthChangeSequenceTests {
         old.idle(1)
         new.raise(to: .newest)
       }
-      #expect(old.apply(.rights([change])) == new.apply(.rights([change])))
-      #expect(old.rights.entry(of: "u0") == new.rights.entry(of: "u0"))
+      #expect(old.apply(.auth([change])) == new.apply(.auth([change])))
+      #expect(old.auth.entry(of: "u0") == new.auth.entry(of: "u0"))
       hashes &+= old.stateHash
       if step % 50 == 0 { (old, new) = (try old.restored(), try new.restored()) }
     }
@@ -55,8 +55,8 @@ struct AuthChangeSequenceTests {
     store.raise(to: .newest)
     let keys = (0...UInt8(9)).flatMap { [Bytes([$0]), Bytes([$0, 0])] }
     for change in Self.changes {
-      store.apply(.rights([change]))
-      guard let role = store.rights.roles["r0"] else { continue }
+      store.apply(.auth([change]))
+      guard let role = store.auth.roles["r0"] else { continue }
       for key in keys {
         let granted = role.permissions.filter { $0.range.contains(key) }.map(\.access)
         #expect([role.read].cover(.key(key)) == granted.contains { $0.reads })

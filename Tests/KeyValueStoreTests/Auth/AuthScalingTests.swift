@@ -11,11 +11,11 @@ struct AuthScalingTests {
   private func store(users: Int) -> Store {
     var store = Store()
     store.raise(to: .newest)
-    store.apply(.rights([.addRole("all"), .addRole("one")]))
+    store.apply(.auth([.addRole("all"), .addRole("one")]))
     for user in (0..<users).map({ "u\($0)" }) {
-      store.apply(.rights([.addUser(user, password: nil), .grant(role: "all", to: user)]))
+      store.apply(.auth([.addUser(user, password: nil), .grant(role: "all", to: user)]))
     }
-    store.apply(.rights([.grant(role: "one", to: "u1")]))
+    store.apply(.auth([.grant(role: "one", to: "u1")]))
     return store
   }
 
@@ -30,17 +30,17 @@ struct AuthScalingTests {
       .removeRole("one"), .setPassword("u2", nil), .removeUser("u3"),
     ]
     for change in changes {
-      let copy = store.rights
-      #expect(store.apply(.rights([change])).outcome == .rightsChanged)
-      #expect(buffers(store.rights).subtracting(buffers(copy)).count <= 1)
+      let copy = store.auth
+      #expect(store.apply(.auth([change])).outcome == .authChanged)
+      #expect(buffers(store.auth).subtracting(buffers(copy)).count <= 1)
       #expect(copy.work(of: [change]) <= Limits.authChangeWork + 1)
-      #expect(copy.stateHash != store.rightsHash)
+      #expect(copy.stateHash != store.authHash)
     }
   }
 
   @Test("a lookup by name shows what the caller's whole view shows")
   func lookup() {
-    var table = store(users: 3).rights
+    var table = store(users: 3).auth
     table.isEnabled = true
     for caller in [Caller.cluster, .user("u1", password: 0), .user("u2", password: 0)] {
       for (user, role) in [("u1", "one"), ("u2", "all"), ("missing", "missing")] {

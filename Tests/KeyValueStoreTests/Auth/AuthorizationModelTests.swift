@@ -129,9 +129,9 @@ struct AuthorizationModelTests {
       if rejection == nil { permitted += 1 }
       let range = generator.range()
       let read = ClientRequest.read(RangeQuery(range: range), .stale)
-      #expect((store.refusal(of: read, by: ann) == nil) == oracle.mayRead(range))
+      #expect((store.rejection(of: read, by: ann) == nil) == oracle.mayRead(range))
       let watch = ClientRequest.watch(WatchQuery(range: range))
-      #expect((store.refusal(of: watch, by: ann) == nil) == oracle.mayRead(range))
+      #expect((store.rejection(of: watch, by: ann) == nil) == oracle.mayRead(range))
     }
     // Guard against a vacuous pass in which everything is denied.
     #expect(permitted > 0)

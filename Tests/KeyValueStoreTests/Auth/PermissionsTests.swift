@@ -23,12 +23,12 @@ struct PermissionsTests {
         .addUser("root", password: record), .grant(role: "root", to: "root"),
         .addUser("ann", password: record), .addRole("web"), .grant(role: "web", to: "ann"),
       ] + permissions.map { .permit(role: "web", $0) } + [.enable]
-    #expect(store.apply(.rights(changes)).outcome == .rightsChanged)
+    #expect(store.apply(.auth(changes)).outcome == .authChanged)
     return store
   }
 
   static func number(of user: String, in store: Store) -> UInt64 {
-    store.rights.entry(of: user)?.number ?? 0
+    store.auth.entry(of: user)?.number ?? 0
   }
 
   static func outcome(
@@ -57,12 +57,12 @@ struct PermissionsTests {
     #expect(Self.outcome(put("a"), by: "bob", in: &store) == .refused(.signInAgain))
     let read = ClientRequest.read(RangeQuery(range: .prefix(bytes("a/"))), .linearizable)
     let ann = Caller.user("ann", password: Self.number(of: "ann", in: store))
-    #expect(store.refusal(of: read, by: ann) == nil)
-    #expect(store.refusal(of: read, by: nil) == .notSignedIn)
+    #expect(store.rejection(of: read, by: ann) == nil)
+    #expect(store.rejection(of: read, by: nil) == .notSignedIn)
     let all = ClientRequest.read(RangeQuery(range: .all), .linearizable)
-    #expect(store.refusal(of: all, by: ann) == .forbidden(.read))
-    #expect(store.refusal(of: .takeSnapshot, by: ann) == .forbidden(.everything))
-    #expect(store.refusal(of: .takeSnapshot, by: .cluster) == nil)
+    #expect(store.rejection(of: all, by: ann) == .forbidden(.read))
+    #expect(store.rejection(of: .takeSnapshot, by: ann) == .forbidden(.everything))
+    #expect(store.rejection(of: .takeSnapshot, by: .cluster) == nil)
   }
 
   @Test("a password change invalidates requests made with the old password")
@@ -71,8 +71,8 @@ struct PermissionsTests {
     let old = Caller.user("ann", password: Self.number(of: "ann", in: store))
     let change = AuthChange.setPassword("ann", Self.record)
     #expect(
-      Self.outcome(.rights([change]), by: "ann", in: &store) == .refused(.forbidden(.everything)))
-    #expect(Self.outcome(.rights([change]), by: "root", in: &store) == .rightsChanged)
+      Self.outcome(.auth([change]), by: "ann", in: &store) == .refused(.forbidden(.everything)))
+    #expect(Self.outcome(.auth([change]), by: "root", in: &store) == .authChanged)
     let late = store.apply(next: Command(put("a/1"), caller: old).encoded())
     #expect(late.outcome == .refused(.signInAgain))
     #expect(Self.outcome(put("a/1"), by: "ann", in: &store) == .put(previous: nil))
@@ -82,19 +82,19 @@ struct PermissionsTests {
   func lockedOut() {
     var store = Store(bulkDeleteThreshold: 100)
     func change(_ changes: AuthChange...) -> CommandResult.Outcome {
-      Self.outcome(.rights(changes), by: "root", in: &store)
+      Self.outcome(.auth(changes), by: "root", in: &store)
     }
-    #expect(change(.enable) == .refused(.rights(.noRoot)))
-    #expect(change(.addUser("root", password: nil)) == .rightsChanged)
-    #expect(change(.enable) == .refused(.rights(.rootLacksRole)))
-    #expect(change(.grant(role: "root", to: "root")) == .rightsChanged)
-    #expect(change(.enable) == .refused(.rights(.rootLacksPassword)))
-    #expect(change(.setPassword("root", Self.record), .enable) == .rightsChanged)
-    #expect(change(.removeUser("root")) == .refused(.rights(.rootIsNeeded)))
-    #expect(change(.revoke(role: "root", from: "root")) == .refused(.rights(.rootIsNeeded)))
-    #expect(change(.setPassword("root", nil)) == .refused(.rights(.rootIsNeeded)))
-    #expect(change(.disable, .removeUser("root")) == .rightsChanged)
-    #expect(!store.asksWhoCalls)
+    #expect(change(.enable) == .refused(.auth(.noRoot)))
+    #expect(change(.addUser("root", password: nil)) == .authChanged)
+    #expect(change(.enable) == .refused(.auth(.rootLacksRole)))
+    #expect(change(.grant(role: "root", to: "root")) == .authChanged)
+    #expect(change(.enable) == .refused(.auth(.rootLacksPassword)))
+    #expect(change(.setPassword("root", Self.record), .enable) == .authChanged)
+    #expect(change(.removeUser("root")) == .refused(.auth(.rootIsNeeded)))
+    #expect(change(.revoke(role: "root", from: "root")) == .refused(.auth(.rootIsNeeded)))
+    #expect(change(.setPassword("root", nil)) == .refused(.auth(.rootIsNeeded)))
+    #expect(change(.disable, .removeUser("root")) == .authChanged)
+    #expect(!store.requiresAuthentication)
   }
 
   @Test("the keys of a lease count when it is used, renewed or ended")
@@ -128,7 +128,7 @@ struct PermissionsTests {
     #expect(
       Self.outcome(.settle(bytes("once"), sentAgo: 0), by: "root", in: &store)
         == .refused(.forbidden(.ownership)))
-    _ = Self.outcome(.rights([.revoke(role: "web", from: "ann")]), by: "root", in: &store)
+    _ = Self.outcome(.auth([.revoke(role: "web", from: "ann")]), by: "root", in: &store)
     #expect(Self.outcome(write, by: "ann", in: &store, key: key) == .refused(.forbidden(.write)))
   }
 
@@ -145,7 +145,7 @@ struct PermissionsTests {
     try decoder.consume(store.snapshot[...])
     let copy = try decoder.finish(stateHash: store.stateHash)
     #expect(copy.snapshot == store.snapshot)
-    #expect(copy.rights(for: .cluster) == store.rights(for: .cluster))
+    #expect(copy.auth(for: .cluster) == store.auth(for: .cluster))
   }
 
   @Test("auth commands and the auth table require level 3")
@@ -154,9 +154,9 @@ struct PermissionsTests {
     store.raise(to: FeatureLevel(2))
     let hash = store.stateHash
     #expect(store.view().tables.count == 7)
-    #expect(store.apply(.rights([.addRole("web")])).outcome == .refused(.malformed))
+    #expect(store.apply(.auth([.addRole("web")])).outcome == .refused(.malformed))
     #expect(store.stateHash != hash)
     store.raise(to: FeatureLevel(3))
-    #expect(store.apply(.rights([.addRole("web")])).outcome == .rightsChanged)
+    #expect(store.apply(.auth([.addRole("web")])).outcome == .authChanged)
   }
 }

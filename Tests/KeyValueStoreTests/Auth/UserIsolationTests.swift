@@ -41,7 +41,7 @@ struct UserIsolationTests {
     #expect(add(by: "ann", in: &store) == .added(1))
     store.raise(to: FeatureLevel(4))
     #expect(add(by: "ann", in: &store) == .added(1))
-    _ = PermissionsTests.outcome(.rights([.disable]), by: "root", in: &store)
+    _ = PermissionsTests.outcome(.auth([.disable]), by: "root", in: &store)
     #expect(add(by: nil, in: &store) == .added(1))
   }
 

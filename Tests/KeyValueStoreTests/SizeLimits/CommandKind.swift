@@ -34,13 +34,13 @@ enum CommandKind: CaseIterable {
     case .service(.remove), .service(.removeVersion): [.removeService]
     case .service(.move): [.moveService]
     case .service(.drain): [.drainNode]
-    case .service(.recall): [.revokeService]
+    case .service(.revoke): [.revokeService]
     case .service(.pass): [.assignService]
     case .service(.redefine): [.redefineService]
     case .service(.pin): [.pinService]
     case .service(.confirm): [.confirmService]
     case .service(.resume): [.resumeService]
-    case .rights(let changes): changes.map(kind)
+    case .auth(let changes): changes.map(kind)
     }
   }
 

@@ -80,7 +80,7 @@ struct MaxSizeCommandGenerator {
   /// Returns VIP claim entries, which change the state without being commands.
   mutating func claim() -> [Payload] {
     let claim = VIPClaim(
-      node: NodeID(.max), tier: pick(FencingTier.allCases), linger: .seconds(60))
+      node: NodeID(.max), tier: pick(FencingTier.allCases), releaseDelay: .seconds(60))
     let action = pick([VIPClaimEvent.held, .released])
     return [.termStart(claim: claim.encoded()[...]), .address(action.encoded()[...])]
   }
@@ -103,11 +103,11 @@ struct MaxSizeCommandGenerator {
     let assignment = store.services.entries[address]?.hold?.number
     let user = Self.name(pick(["ann", "bob"]))
     let role = Self.name(pick(["web", "ops"]))
-    let addUser = Command.Operation.rights([.addUser(user, password: nil)])
-    let addUserAndRole = [addUser, .rights([.addRole(role)])]
+    let addUser = Command.Operation.auth([.addUser(user, password: nil)])
+    let addUserAndRole = [addUser, .auth([.addRole(role)])]
     let permission = Permission(pick(Permission.Access.allCases), on: range())
-    let permit = Command.Operation.rights([.permit(role: role, permission)])
-    let grantRole = Command.Operation.rights([.grant(role: role, to: user)])
+    let permit = Command.Operation.auth([.permit(role: role, permission)])
+    let grantRole = Command.Operation.auth([.grant(role: role, to: user)])
     switch kind {
     case .put: return [grant, .put(put(lease: lease)), .put(put())]
     case .putFor: return [.putFor(put(), timeToLive: pick([0, .max]))]
@@ -141,26 +141,27 @@ struct MaxSizeCommandGenerator {
     case .redefineService: return [.service(.redefine(Self.service(number), ifVersion: nil))]
     case .confirmService, .resumeService: return [.service(record(kind, address, store))]
     case .pinService: return [define] + pinOperations(address, node, over: assignment)
-    case .revokeService: return [.service(.recall(address, assignment ?? 0))]
+    case .revokeService: return [.service(.revoke(address, assignment ?? 0))]
     case .assignService:
       let next = ServiceAddressOperation.Assignment(
-        node: node, life: .max, linger: .seconds(120), reason: pick(AssignmentReason.allCases))
+        node: node, runID: .max, releaseDelay: .seconds(120),
+        reason: pick(AssignmentReason.allCases))
       return [define, .service(.pass(address, over: assignment, next: next))]
-    case .enable: return [.rights([.enable])]
-    case .disable: return [.rights([.disable])]
+    case .enable: return [.auth([.enable])]
+    case .disable: return [.auth([.disable])]
     case .addUser:
-      return [.rights([.addUser(Self.name("\(random.next())"), password: Self.password)])]
+      return [.auth([.addUser(Self.name("\(random.next())"), password: Self.password)])]
     case .setPassword:
-      return addUserAndRole + [.rights([.setPassword(user, pick([Self.password, nil]))])]
-    case .removeUser: return addUserAndRole + [.rights([.removeUser(user)])]
+      return addUserAndRole + [.auth([.setPassword(user, pick([Self.password, nil]))])]
+    case .removeUser: return addUserAndRole + [.auth([.removeUser(user)])]
     case .grantRole: return addUserAndRole + [grantRole]
     case .revokeRole:
-      return addUserAndRole + [grantRole, .rights([.revoke(role: role, from: user)])]
-    case .addRole: return [.rights([.addRole(Self.name("\(random.next())"))])]
-    case .removeRole: return addUserAndRole + [.rights([.removeRole(role)])]
+      return addUserAndRole + [grantRole, .auth([.revoke(role: role, from: user)])]
+    case .addRole: return [.auth([.addRole(Self.name("\(random.next())"))])]
+    case .removeRole: return addUserAndRole + [.auth([.removeRole(role)])]
     case .permit: return addUserAndRole + [permit]
     case .forbid:
-      return addUserAndRole + [permit, .rights([.forbid(role: role, permission.range)])]
+      return addUserAndRole + [permit, .auth([.forbid(role: role, permission.range)])]
     }
   }
 
@@ -168,7 +169,7 @@ struct MaxSizeCommandGenerator {
     _ address: IPAddress, _ node: NodeID, over assignment: UInt64?
   ) -> [Command.Operation] {
     let next = ServiceAddressOperation.Assignment(
-      node: node, life: .max, linger: .seconds(120), reason: .asked)
+      node: node, runID: .max, releaseDelay: .seconds(120), reason: .requested)
     let change: AddressPinChange = pick([.pin, .unpin, .hostIsOff(node)])
     return [
       .service(.pin(address, .adopt(over: assignment, next, isForced: true))),

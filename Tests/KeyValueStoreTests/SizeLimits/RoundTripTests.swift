@@ -58,7 +58,7 @@ struct RoundTripTests {
         .grant(role: AuthChange.root, to: name),
       ]
     }
-    try pair.apply(.command(Command(.rights(administrators)).encoded()[...]))
+    try pair.apply(.command(Command(.auth(administrators)).encoded()[...]))
     let later: [CommandKind] =
       level < .newest
       ? [.redefineService, .confirmService, .pinService, .resumeService, .quota] : []
@@ -106,15 +106,15 @@ struct RoundTripTests {
   func largeRole() throws {
     var store = Store()
     store.raise(to: FeatureLevel(3))
-    store.apply(.rights([.addRole("r")]))
+    store.apply(.auth([.addRole("r")]))
     for letter: UInt8 in [0x10, 0x20, 0x30] {
       let range = KeyRange.prefix(Bytes(repeating: letter, count: 3_000_000))
-      let permit = Command.Operation.rights([.permit(role: "r", Permission(.read, on: range))])
+      let permit = Command.Operation.auth([.permit(role: "r", Permission(.read, on: range))])
       #expect(throws: ClientError.self) { try permit.checkSizes() }
-      try Command.Operation.rights([.forbid(role: "r", range)]).checkSizes()
-      #expect(store.apply(permit).outcome == .rightsChanged)
+      try Command.Operation.auth([.forbid(role: "r", range)]).checkSizes()
+      #expect(store.apply(permit).outcome == .authChanged)
     }
-    #expect(try store.restored().rights.roles["r"]?.permissions.count == 3)
+    #expect(try store.restored().auth.roles["r"]?.permissions.count == 3)
   }
 
   private func settleOwnKey(_ name: String) -> Payload {
@@ -173,7 +173,7 @@ struct RoundTripTests {
     var service = ServiceAddress(address, name: "web", policy: .spread)
     try pair.apply(.command(Command(.service(.define(service))).encoded()[...]))
     var next = ServiceAddressOperation.Assignment(
-      node: NodeID(1), life: 1, linger: span, reason: .lost)
+      node: NodeID(1), runID: 1, releaseDelay: span, reason: .lost)
     (service.options.startGrace, next.downtime) = (span, span)
     let operations: [ServiceAddressOperation] = [
       .pass(address, over: nil, next: next), .pass(address, over: 3, next: next), .define(service),
@@ -183,7 +183,7 @@ struct RoundTripTests {
       #expect(result?.outcome == (level == 5 ? .serviceChanged : .refused(.malformed)))
     }
     try pair.apply(
-      .termStart(claim: VIPClaim(node: NodeID(1), tier: .gate, linger: span).encoded()[...]))
+      .termStart(claim: VIPClaim(node: NodeID(1), tier: .fence, releaseDelay: span).encoded()[...]))
     try pair.apply(.address(VIPFailoverRecord(downtime: span).encoded()[...]))
     try pair.restartCopy(chunkSize: 4096)
     let entry = try #require(pair.copy.services.entries[address])

@@ -13,7 +13,7 @@ extension Store {
     switch table {
     case .sessions: repeatUntilRejected { _ in Command(.session(.open(timeToLive: .max))) }
     case .addresses:
-      let claim = VIPClaim(node: NodeID(1), tier: .gate, linger: .seconds(60)).encoded()
+      let claim = VIPClaim(node: NodeID(1), tier: .fence, releaseDelay: .seconds(60)).encoded()
       for term in 1...UInt64(Limits.claims + 1) {
         let position = LogPosition(term: Term(term), index: appliedIndex.next)
         _ = apply(
@@ -52,7 +52,7 @@ extension Store {
         apply(.quota(Quota(prefix: bytes("\(number)") + padding, size: .max, keys: .max)))
       }
       #expect(quotas.count == Limits.quotas)
-    case .rights: fillPermissions()
+    case .auth: fillPermissions()
     case .services:
       for number in 0...UInt8.max { apply(.service(.define(Self.plainService(number)))) }
       for node in 0...UInt64(Limits.drainedNodes) { apply(.service(.drain(NodeID(node), true))) }
@@ -79,9 +79,9 @@ extension Store {
     for (limit, change) in groups {
       for start in stride(from: 0, to: limit, by: 1000) {
         let changes = (start..<min(limit, start + 1000)).map(change)
-        #expect(apply(.rights(changes)).outcome == .rightsChanged)
+        #expect(apply(.auth(changes)).outcome == .authChanged)
       }
-      #expect(apply(.rights([change(limit - 1), change(limit)])).outcome != .rightsChanged)
+      #expect(apply(.auth([change(limit - 1), change(limit)])).outcome != .authChanged)
     }
   }
 

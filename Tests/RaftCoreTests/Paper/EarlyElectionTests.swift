@@ -127,8 +127,10 @@ struct EarlyElectionTests {
       Issue.record("two of three voted")
       return
     }
-    #expect(leadership.heard == start + .milliseconds(20) - silence.shortened)
-    #expect(leadership.heard > start + .milliseconds(15), "clocks may differ: never too early")
+    #expect(leadership.lastLeaderContact == start + .milliseconds(20) - silence.shortened)
+    #expect(
+      leadership.lastLeaderContact > start + .milliseconds(15), "clocks may differ: never too early"
+    )
   }
 }
 
@@ -178,7 +180,7 @@ struct LeaseTests {
     var cluster = RaftTestCluster(3)
     let old = try cluster.elect()
     let term = cluster[old].term
-    _ = cluster.servers.update(old) { $0.core?.farewell = [7] }
+    _ = cluster.servers.update(old) { $0.core?.releaseNotice = [7] }
     let target = try #require(cluster.ids.first { $0 != old })
     try cluster.step(old, .transfer(to: target))
     #expect(cluster[old].leaseFrom == nil)

@@ -9,9 +9,10 @@ struct LeaseReadTests {
   private static let settings = Settings.lan.with(leaseReads: true)
 
   private static func heartbeatReply(
-    _ round: UInt64, votePromise: TimeSpan = settings.electionLeast
+    _ round: UInt64, votePromise: TimeSpan = settings.minElectionTimeout
   ) -> Message {
-    .heartbeatReply(HeartbeatReply(round: round, mark: nil, applied: .zero, loyalty: votePromise))
+    .heartbeatReply(
+      HeartbeatReply(round: round, mark: nil, applied: .zero, stickiness: votePromise))
   }
 
   /// A leader that has committed in its term, and the round it has just sent.
@@ -60,7 +61,7 @@ struct LeaseReadTests {
   @Test("pitfall 19: a lease counts from the round's send time, minus clock drift")
   func fromSending() throws {
     var (harness, round) = try leader()
-    let end = harness.now + Self.settings.electionLeast.shortened
+    let end = harness.now + Self.settings.minElectionTimeout.shortened
     harness.now = harness.now + .milliseconds(40)
     try harness.receive(Self.heartbeatReply(round), term: 1)
     harness.now = end - .nanoseconds(1)
@@ -143,7 +144,7 @@ struct LeaseReadTests {
 
   private func votePromise(_ harness: SingleNodeHarness) -> TimeSpan? {
     harness.effects.allMessages.lazy.compactMap { envelope -> TimeSpan? in
-      if case .heartbeatReply(let reply) = envelope.message { reply.loyalty } else { nil }
+      if case .heartbeatReply(let reply) = envelope.message { reply.stickiness } else { nil }
     }.first
   }
 

@@ -12,7 +12,7 @@ struct LogReadBackTests {
   private static func leader(readBytes bytes: Int = 1 << 20) throws -> SingleNodeHarness {
     var limits = Limits()
     limits.bodyBytes = 0
-    limits.recallBytes = bytes
+    limits.readBackBytes = bytes
     var harness = SingleNodeHarness(settings: .lan.with(limits))
     try harness.becomeLeaderAndCommit()
     try harness.completeWrites(try harness.propose("a", "b", "c", "d"))
@@ -75,13 +75,13 @@ struct LogReadBackTests {
   func replication() throws {
     var harness = try Self.leader()
     try Self.lag(&harness)
-    let logRead = try #require(harness.effects.recalls.first)
+    let logRead = try #require(harness.effects.logReads.first)
     #expect(logRead == LogReadRequest(.replication(to: n3), (2...5).map { at(1, $0) }))
     try harness.wait(.milliseconds(1))
-    #expect(harness.effects.recalls.isEmpty)
+    #expect(harness.effects.logReads.isEmpty)
     #expect(!harness.effects.appends.contains { !$0.entries.isEmpty })
     let read = Self.entries(logRead.positions)
-    try harness.step(.recalled(logRead, read))
+    try harness.step(.readBack(logRead, read))
     #expect(harness.effects.appends.map(\.previous) == [at(0, 1), at(1, 5)])
     #expect(harness.effects.appends.first?.entries == read)
     #expect(harness.effects.appends.last?.entries.map(\.position) == [at(1, 6)])
@@ -92,34 +92,34 @@ struct LogReadBackTests {
     var harness = try Self.leader(readBytes: 1)
     try Self.lag(&harness)
     for index in 2...5 as ClosedRange<UInt64> {
-      let logRead = try #require(harness.effects.recalls.first)
+      let logRead = try #require(harness.effects.logReads.first)
       #expect(logRead.positions == [at(1, index)])
-      try harness.step(.recalled(logRead, Self.entries(logRead.positions)))
+      try harness.step(.readBack(logRead, Self.entries(logRead.positions)))
       #expect(harness.effects.appends.first?.entries.map(\.position) == [at(1, index)])
     }
-    #expect(harness.effects.recalls.isEmpty)
+    #expect(harness.effects.logReads.isEmpty)
   }
 
   @Test("a reading with a gap counts up to the gap")
   func gap() throws {
     var harness = try Self.leader()
     try Self.lag(&harness)
-    let logRead = try #require(harness.effects.recalls.first)
-    try harness.step(.recalled(logRead, Self.entries([at(1, 2), at(1, 4), at(1, 5)])))
+    let logRead = try #require(harness.effects.logReads.first)
+    try harness.step(.readBack(logRead, Self.entries([at(1, 2), at(1, 4), at(1, 5)])))
     #expect(harness.effects.appends.map { $0.entries.map(\.position) } == [[at(1, 2)]])
-    #expect(harness.effects.recalls.map(\.positions) == [(3...5).map { at(1, $0) }])
+    #expect(harness.effects.logReads.map(\.positions) == [(3...5).map { at(1, $0) }])
   }
 
   @Test("unreadable entries trigger an immediate snapshot that covers them")
   func lost() throws {
     var harness = try Self.leader()
     try Self.lag(&harness)
-    let logRead = try #require(harness.effects.recalls.first)
-    try harness.step(.recalled(logRead, []))
+    let logRead = try #require(harness.effects.logReads.first)
+    try harness.step(.readBack(logRead, []))
     #expect(harness.effects.snapshotWanted)
     #expect(harness.effects.snapshotSends.isEmpty)
     try harness.wait(.milliseconds(50))
-    #expect(!harness.effects.snapshotWanted && harness.effects.recalls.isEmpty)
+    #expect(!harness.effects.snapshotWanted && harness.effects.logReads.isEmpty)
     let membership = try #require(harness.node.membership)
     try harness.step(.snapshotTaken(Self.snapshot(6, membership)))
     #expect(harness.effects.snapshotSends.map(\.to) == [n3])
@@ -131,8 +131,8 @@ struct LogReadBackTests {
     let membership = try #require(harness.node.membership)
     try harness.step(.snapshotTaken(Self.snapshot(6, membership)))
     try Self.lag(&harness)
-    let logRead = try #require(harness.effects.recalls.first)
-    try harness.step(.recalled(logRead, []))
+    let logRead = try #require(harness.effects.logReads.first)
+    try harness.step(.readBack(logRead, []))
     #expect(!harness.effects.snapshotWanted)
     #expect(harness.effects.snapshotSends.map(\.to) == [n3])
   }
@@ -143,8 +143,8 @@ struct LogReadBackTests {
     let membership = try #require(harness.node.membership)
     try harness.step(.snapshotTaken(Self.snapshot(3, membership)))
     try harness.accept(at(1, 4), from: n3)
-    let logRead = try #require(harness.effects.recalls.first)
-    try harness.step(.recalled(logRead, []))
+    let logRead = try #require(harness.effects.logReads.first)
+    try harness.step(.readBack(logRead, []))
     #expect(harness.effects.snapshotWanted && harness.effects.snapshotSends.isEmpty)
     guard case .leader(let leadership) = harness.node.role else { throw TestViolation("no leader") }
     let reply = HeartbeatReply(
@@ -152,7 +152,7 @@ struct LogReadBackTests {
     try harness.receive(.heartbeatReply(reply), from: n3, term: 1)
     #expect(harness.effects.snapshotSends.map(\.snapshot.position) == [at(1, 3)])
     try harness.wait(.milliseconds(1))
-    #expect(harness.effects.recalls.map(\.purpose) == [.replication(to: n3)])
+    #expect(harness.effects.logReads.map(\.purpose) == [.replication(to: n3)])
   }
 
   @Test("a follower whose log starts after the snapshot gets a newer snapshot")
@@ -181,16 +181,16 @@ struct LogReadBackTests {
   func retries() throws {
     var harness = try Self.leader()
     try Self.lag(&harness)
-    let logRead = try #require(harness.effects.recalls.first)
-    try harness.step(.recalled(logRead, []))
+    let logRead = try #require(harness.effects.logReads.first)
+    try harness.step(.readBack(logRead, []))
     var issued: [LogReadRequest] = []
     for _ in 0..<14 {
       try harness.wait(.milliseconds(50))
-      issued += harness.effects.recalls
+      issued += harness.effects.logReads
       let round = harness.effects.heartbeats.first?.round ?? 0
       let reply = HeartbeatReply(round: round, mark: nil, applied: .zero)
       try harness.receive(.heartbeatReply(reply), from: n2, term: 1)
-      issued += harness.effects.recalls
+      issued += harness.effects.logReads
     }
     #expect(issued == [logRead])
   }
@@ -199,12 +199,12 @@ struct LogReadBackTests {
   func late() throws {
     var harness = try Self.leader()
     try Self.lag(&harness)
-    let logRead = try #require(harness.effects.recalls.first)
+    let logRead = try #require(harness.effects.logReads.first)
     let other = LogReadRequest(.replication(to: n3), [at(1, 3)])
-    try harness.step(.recalled(other, Self.entries([at(1, 3)])))
+    try harness.step(.readBack(other, Self.entries([at(1, 3)])))
     #expect(!harness.effects.appends.contains { !$0.entries.isEmpty })
     try harness.receive(.heartbeat(Heartbeat(round: 1, commit: .zero)), from: n2, term: 2)
-    try harness.step(.recalled(logRead, Self.entries(logRead.positions)))
+    try harness.step(.readBack(logRead, Self.entries(logRead.positions)))
     #expect(harness.effects.allMessages.isEmpty)
   }
 
@@ -218,15 +218,15 @@ struct LogReadBackTests {
     try harness.receive(.repairRequest(RepairRequest(wanted: wanted)), from: n3, term: 1)
     #expect(harness.effects.repairReplies.isEmpty)
     let logRead = LogReadRequest(.repair(of: n3), wanted)
-    #expect(harness.effects.recalls == [logRead])
-    try harness.step(.recalled(logRead, Self.entries([at(1, 4)])))
+    #expect(harness.effects.logReads == [logRead])
+    try harness.step(.readBack(logRead, Self.entries([at(1, 4)])))
     #expect(harness.effects.repairReplies.map(\.absent) == [[]])
     #expect(harness.effects.repairReplies.map { $0.entries.map(\.position) } == [[at(1, 4)]])
-    try harness.step(.recalled(logRead, []))
+    try harness.step(.readBack(logRead, []))
     #expect(harness.effects.repairReplies.isEmpty)
     // A request for the same index in another term needs no disk read.
     try harness.receive(.repairRequest(RepairRequest(wanted: [at(0, 4)])), from: n3, term: 1)
-    #expect(harness.effects.recalls.isEmpty)
+    #expect(harness.effects.logReads.isEmpty)
   }
 
   @Test("one reading for the repair of a member is under way at a time")
@@ -234,14 +234,14 @@ struct LogReadBackTests {
     var harness = try Self.leader()
     let request = Message.repairRequest(RepairRequest(wanted: [at(1, 2)]))
     try harness.receive(request, from: n3, term: 1)
-    let logRead = try #require(harness.effects.recalls.first)
+    let logRead = try #require(harness.effects.logReads.first)
     try harness.receive(request, from: n3, term: 1)
-    #expect(harness.effects.recalls.isEmpty)
+    #expect(harness.effects.logReads.isEmpty)
     try harness.receive(request, from: n2, term: 1)
-    #expect(harness.effects.recalls.map(\.purpose) == [.repair(of: n2)])
-    try harness.step(.recalled(logRead, []))
+    #expect(harness.effects.logReads.map(\.purpose) == [.repair(of: n2)])
+    try harness.step(.readBack(logRead, []))
     try harness.receive(request, from: n3, term: 1)
-    #expect(harness.effects.recalls == [logRead])
+    #expect(harness.effects.logReads == [logRead])
   }
 
   @Test("a corrupt entry is fetched from a peer known to have it, and rewritten")
@@ -249,7 +249,7 @@ struct LogReadBackTests {
     var harness = try Self.leader()
     // Two corrupt records in one step. The second includes an entry that is still in memory and one
     // from another term.
-    let inputs: [Input] = [.rotted([at(1, 3)]), .rotted([at(1, 5), at(1, 6), at(0, 4)])]
+    let inputs: [Input] = [.corrupted([at(1, 3)]), .corrupted([at(1, 5), at(1, 6), at(0, 4)])]
     harness.effects = harness.node.step(inputs, at: harness.now)
     #expect(harness.effects.repairRequests.map(\.wanted) == [[at(1, 3), at(1, 5)]])
     #expect(harness.effects.allMessages.map(\.to) == [n2])
@@ -267,7 +267,7 @@ struct LogReadBackTests {
   @Test("a follower requests corrupt entries only from its leader, and retries")
   func corruptOnFollower() throws {
     var harness = try Self.replaying(from: 6)
-    try harness.step(.rotted([at(1, 4)]))
+    try harness.step(.corrupted([at(1, 4)]))
     #expect(harness.effects.allMessages.filter(\.isRepairRequest).map(\.to) == [n2])
     var issued = 0
     for _ in 0..<100 {
@@ -305,7 +305,7 @@ struct LogReadBackTests {
     guard index < 6 else { return harness }
     try harness.step(.applied(LogIndex(6), mark: StateChecksum(index: LogIndex(6), hash: 1)))
     harness.node.compare(with: StateChecksum(index: LogIndex(6), hash: 2))
-    #expect(!harness.node.stateIsSound)
+    #expect(!harness.node.isStateValid)
     let membership = try #require(harness.node.membership)
     try harness.step(.snapshotReceived(Self.snapshot(index, membership)))
     return harness
@@ -314,14 +314,14 @@ struct LogReadBackTests {
   @Test("after installing an older snapshot, entries replay from disk, then from memory")
   func application() throws {
     var harness = try Self.replaying()
-    let logRead = try #require(harness.effects.recalls.first)
+    let logRead = try #require(harness.effects.logReads.first)
     #expect(logRead == LogReadRequest(.application, [at(1, 4), at(1, 5)]))
     #expect(harness.effects.committed.isEmpty)
     try harness.wait(.milliseconds(1))
-    #expect(harness.effects.recalls.isEmpty && harness.effects.committed.isEmpty)
-    try harness.step(.recalled(logRead, SingleNodeHarness.entries(1, 4...5)))
+    #expect(harness.effects.logReads.isEmpty && harness.effects.committed.isEmpty)
+    try harness.step(.readBack(logRead, SingleNodeHarness.entries(1, 4...5)))
     #expect(harness.effects.committed == SingleNodeHarness.entries(1, 4...6))
-    try harness.step(.recalled(logRead, SingleNodeHarness.entries(1, 4...5)))
+    try harness.step(.readBack(logRead, SingleNodeHarness.entries(1, 4...5)))
     #expect(harness.effects.committed.isEmpty)
   }
 
@@ -334,34 +334,34 @@ struct LogReadBackTests {
     recovered.unloadedWeights = [0, UInt32(entries[1].weight)]
     var harness = SingleNodeHarness()
     harness.node = RaftNode(id: n1, settings: .lan, recovered: recovered, seed: 1, at: harness.now)
-    var reads = try harness.append([], after: at(1, 3), commit: 3, term: 1).recalls
-    reads += try harness.step(.timePassed).recalls
-    try harness.step(.recalled(try #require(reads.first), []))
+    var reads = try harness.append([], after: at(1, 3), commit: 3, term: 1).logReads
+    reads += try harness.step(.timePassed).logReads
+    try harness.step(.readBack(try #require(reads.first), []))
     #expect(harness.node.log.faulty == [LogIndex(2)])
   }
 
   @Test("the step that applies one read requests the next")
   func severalReads() throws {
-    var harness = try Self.replaying { $0.recallEntries = 1 }
-    let first = try #require(harness.effects.recalls.first)
+    var harness = try Self.replaying { $0.readBackEntries = 1 }
+    let first = try #require(harness.effects.logReads.first)
     #expect(first.positions == [at(1, 4)])
-    try harness.step(.recalled(first, SingleNodeHarness.entries(1, 4...4)))
+    try harness.step(.readBack(first, SingleNodeHarness.entries(1, 4...4)))
     #expect(harness.effects.committed == SingleNodeHarness.entries(1, 4...4))
-    let second = try #require(harness.effects.recalls.first)
+    let second = try #require(harness.effects.logReads.first)
     #expect(second.positions == [at(1, 5)])
-    try harness.step(.recalled(second, SingleNodeHarness.entries(1, 5...5)))
+    try harness.step(.readBack(second, SingleNodeHarness.entries(1, 5...5)))
     #expect(
       harness.effects.committed == SingleNodeHarness.entries(1, 5...6)
-        && harness.effects.recalls.isEmpty)
+        && harness.effects.logReads.isEmpty)
   }
 
   @Test("a newer snapshot in the same step discards the read result")
   func overtaken() throws {
     var harness = try Self.replaying()
-    let logRead = try #require(harness.effects.recalls.first)
+    let logRead = try #require(harness.effects.logReads.first)
     let membership = try #require(harness.node.membership)
     let inputs: [Input] = [
-      .recalled(logRead, SingleNodeHarness.entries(1, 4...5)),
+      .readBack(logRead, SingleNodeHarness.entries(1, 4...5)),
       .snapshotReceived(Self.snapshot(9, membership)),
     ]
     harness.effects = harness.node.step(inputs, at: harness.now)
@@ -372,17 +372,17 @@ struct LogReadBackTests {
   @Test("unreadable entries are repaired from the leader, then read and applied")
   func unreadable() throws {
     var harness = try Self.replaying()
-    let logRead = try #require(harness.effects.recalls.first)
-    try harness.step(.recalled(logRead, SingleNodeHarness.entries(1, 5...5)))
-    #expect(harness.node.stateIsSound && harness.effects.committed.isEmpty)
+    let logRead = try #require(harness.effects.logReads.first)
+    try harness.step(.readBack(logRead, SingleNodeHarness.entries(1, 5...5)))
+    #expect(harness.node.isStateValid && harness.effects.committed.isEmpty)
     #expect(harness.effects.repairRequests.map(\.wanted) == [[at(1, 4), at(1, 5)]])
     let reply = RepairReply(entries: SingleNodeHarness.entries(1, 4...5), absent: [])
     try harness.receive(.repairReply(reply), from: n2, term: 1)
     #expect(harness.effects.restored == SingleNodeHarness.entries(1, 4...5))
     harness.now = harness.now + .seconds(1)
     try harness.receive(.heartbeat(Heartbeat(round: 3, commit: LogIndex(6))), from: n2, term: 1)
-    #expect(harness.effects.recalls == [logRead])
-    try harness.step(.recalled(logRead, SingleNodeHarness.entries(1, 4...5)))
+    #expect(harness.effects.logReads == [logRead])
+    try harness.step(.readBack(logRead, SingleNodeHarness.entries(1, 4...5)))
     #expect(harness.effects.committed == SingleNodeHarness.entries(1, 4...6))
   }
 }

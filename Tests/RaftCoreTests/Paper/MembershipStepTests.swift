@@ -165,7 +165,7 @@ struct MembershipStepTests {
     }
     let full = Membership(
       members: SortedMap(
-        (1...UInt64(Membership.most)).map { (NodeID($0), RaftTestCluster.member($0)) }),
+        (1...UInt64(Membership.maxMembers)).map { (NodeID($0), RaftTestCluster.member($0)) }),
       voters: [n1])
     #expect(throws: MembershipRejection.tooManyMembers) {
       try full.applying(by: .add(RaftTestCluster.member(99)))

@@ -187,8 +187,8 @@ struct ReadTests {
     var harness = SingleNodeHarness(settings: .lan.with(limits))
     try harness.becomeLeaderAndCommit()
     try harness.step(.read([1, 2, 3, 4, 5]))
-    #expect(harness.effects.refusedReads.map(\.ticket) == [4, 5])
-    #expect(harness.effects.refusedReads.allSatisfy { $0.reason == .overloaded })
+    #expect(harness.effects.rejectedReads.map(\.ticket) == [4, 5])
+    #expect(harness.effects.rejectedReads.allSatisfy { $0.reason == .overloaded })
   }
 
   private static func reply(_ round: UInt64) -> Message {

@@ -21,7 +21,7 @@ struct ReplicationTests {
   func notLeader() throws {
     var harness = SingleNodeHarness()
     let effects = try harness.propose("a")
-    #expect(effects.refusedProposals == [RejectedRequest(ticket: 1, reason: .notLeader)])
+    #expect(effects.rejectedProposals == [RejectedRequest(ticket: 1, reason: .notLeader)])
     #expect(effects.logWrites.isEmpty)
   }
 
@@ -137,12 +137,12 @@ struct ReplicationTests {
     var harness = SingleNodeHarness(settings: .lan.with(limits))
     try harness.becomeLeaderAndCommit()
     var refused = 0
-    for _ in 0..<20 { refused += try harness.propose("x").refusedProposals.count }
+    for _ in 0..<20 { refused += try harness.propose("x").rejectedProposals.count }
     #expect(refused > 10)
     let last = harness.node.log.last
     try harness.accept(last, from: n2)
     try harness.accept(last, from: n3)
-    #expect(try harness.propose("x").refusedProposals.isEmpty)
+    #expect(try harness.propose("x").rejectedProposals.isEmpty)
   }
 }
 

@@ -43,17 +43,17 @@ struct StartupElectionTests {
       now = max(node.nextDeadline, now + .microseconds(1))
     }
     _ = node.step(.timePassed, at: now)
-    #expect(node.nextDeadline >= now + Settings.lan.electionLeast)
+    #expect(node.nextDeadline >= now + Settings.lan.minElectionTimeout)
   }
 
   @Test("a restarted node neither campaigns nor votes within the minimum election timeout")
   func silence() {
     for recoveryTime in [TimeSpan.zero, .milliseconds(100), .milliseconds(299)] {
       var (node, now) = node(recoveryTime: recoveryTime)
-      #expect(node.nextDeadline >= startTime + Settings.lan.electionLeast)
+      #expect(node.nextDeadline >= startTime + Settings.lan.minElectionTimeout)
       let response = node.step(preVote(from: n2, to: n1), at: now)
       #expect(response.preVoteReplies.map(\.granted) == [false])
-      now = startTime + Settings.lan.electionLeast
+      now = startTime + Settings.lan.minElectionTimeout
       let later = node.step(preVote(from: n2, to: n1), at: now)
       #expect(later.preVoteReplies.map(\.granted) == [true])
     }

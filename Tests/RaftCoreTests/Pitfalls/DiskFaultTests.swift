@@ -74,7 +74,7 @@ struct DiskFaultTests {
         slots: [.entry(SingleNodeHarness.genesis(3))])
       harness.node = RaftNode(
         id: n1, settings: .lan, recovered: recovered, seed: 1, at: harness.now)
-      harness.now = harness.now + Settings.lan.electionLeast
+      harness.now = harness.now + Settings.lan.minElectionTimeout
       let request = VoteRequest(candidacy: Term(1), lastLog: at(0, 1), isTransfer: false)
       try harness.receive(.voteRequest(request), term: 1)
       #expect(harness.effects.voteReplies.contains { $0.granted } == mayVote)

@@ -17,7 +17,7 @@ struct LostEntryTests {
     change(&recovered)
     var harness = SingleNodeHarness()
     harness.node = RaftNode(id: n1, settings: .lan, recovered: recovered, seed: 1, at: harness.now)
-    harness.now = harness.now + Settings.lan.electionLeast
+    harness.now = harness.now + Settings.lan.minElectionTimeout
     return harness
   }
 

@@ -11,11 +11,11 @@ struct MembershipPitfallTests {
     var harness = SingleNodeHarness()
     let won = try harness.becomeLeader()
     try harness.step(.changeMembership(.add(RaftTestCluster.member(4)), 9))
-    #expect(harness.effects.refusedChanges.map(\.reason) == [.changeUnderWay])
+    #expect(harness.effects.rejectedChanges.map(\.reason) == [.changeUnderWay])
     try harness.completeWrites(won)
     try harness.accept(harness.node.log.last, from: n2)
     try harness.step(.changeMembership(.add(RaftTestCluster.member(4)), 10))
-    #expect(harness.effects.refusedChanges.isEmpty)
+    #expect(harness.effects.rejectedChanges.isEmpty)
     #expect(harness.effects.appended.map(\.ticket) == [10])
     #expect(harness.node.membership?.learners == [n4])
   }
@@ -28,7 +28,7 @@ struct MembershipPitfallTests {
     try harness.acknowledgeHeartbeat(from: n2)
     #expect(harness.node.membership?.isJoint == true)
     try harness.step(.changeMembership(.addLearner(RaftTestCluster.member(4)), 2))
-    #expect(harness.effects.refusedChanges.map(\.reason) == [.changeUnderWay])
+    #expect(harness.effects.rejectedChanges.map(\.reason) == [.changeUnderWay])
     try harness.accept(harness.node.log.last, from: n2)
   }
 

@@ -46,7 +46,7 @@ struct QuarantineTests {
     try cluster.takeSnapshot(at: leader)
     try cluster.run(atMost: .seconds(5)) { cluster in
       cluster.hasConverged(cluster.ids)
-        && cluster.ids.allSatisfy { cluster[$0].stateIsSound }
+        && cluster.ids.allSatisfy { cluster[$0].isStateValid }
     }
     #expect(cluster.leader == leader)
     #expect(cluster.requests.quarantines == 1)
@@ -57,12 +57,12 @@ struct QuarantineTests {
     var (cluster, wrong) = try Self.cluster { $0 == n1 }
     try cluster.run(atMost: .seconds(5)) { $0.requests.quarantines == 1 }
     #expect(!cluster[wrong].isLeader)
-    #expect(!cluster[wrong].stateIsSound)
+    #expect(!cluster[wrong].isStateValid)
     let next = try cluster.elect { $0 != wrong }
     try cluster.run(for: .milliseconds(200))
     try cluster.takeSnapshot(at: next)
     try cluster.run(atMost: .seconds(5)) { cluster in
-      cluster.hasConverged(cluster.ids) && cluster[wrong].stateIsSound
+      cluster.hasConverged(cluster.ids) && cluster[wrong].isStateValid
     }
   }
 
@@ -72,7 +72,7 @@ struct QuarantineTests {
     try cluster.run(for: .milliseconds(300))
     #expect(cluster.requests.quarantines == 1)
     try cluster.takeSnapshot(at: leader)
-    try cluster.run(atMost: .seconds(5)) { $0.hasConverged($0.ids) && $0[n4].stateIsSound }
+    try cluster.run(atMost: .seconds(5)) { $0.hasConverged($0.ids) && $0[n4].isStateValid }
   }
 
   @Test("pitfall 50: without a checksum quorum, divergence is reported with no quarantine")
@@ -92,7 +92,7 @@ struct QuarantineTests {
     }
     try harness.advanceToDeadline()
     #expect((harness.effects.divergence ?? divergence) == LogIndex(2))
-    #expect(harness.node.stateIsSound)
+    #expect(harness.node.isStateValid)
   }
 
   @Test("pitfall 50: a leader's late checksum is compared with its followers'")
@@ -117,7 +117,7 @@ struct QuarantineTests {
     try harness.step(.applied(LogIndex(3), mark: Self.checksum(3, Self.wrong)))
     let heartbeat = Heartbeat(round: 1, commit: LogIndex(3), agreed: Self.checksum(3, Self.right))
     try harness.receive(.heartbeat(heartbeat), term: 1)
-    #expect(!harness.node.stateIsSound)
+    #expect(!harness.node.isStateValid)
     let known = Membership(voters: (1...3).map { RaftTestCluster.member($0) })
     try harness.step(
       .snapshotTaken(
@@ -164,10 +164,10 @@ struct QuarantineTests {
     for number in 0..<5 { try cluster.propose("z\(number)", at: leader) }
     try cluster.run(for: .milliseconds(500))
     #expect(cluster.oracle.end.number >= end.number + 5)
-    #expect(!cluster[lost].stateIsSound)
+    #expect(!cluster[lost].isStateValid)
     try cluster.takeSnapshot(at: leader)
     try cluster.run(atMost: .seconds(5)) {
-      $0[lost].stateIsSound && $0.hasConverged([leader, lost])
+      $0[lost].isStateValid && $0.hasConverged([leader, lost])
     }
   }
 
@@ -182,7 +182,7 @@ struct QuarantineTests {
       recovered: RecoveredRaftState(
         ballot: HardState(term: Term(1), vote: nil), incarnation: DiskIncarnation(100),
         snapshot: snapshot, base: .origin, slots: [.entry(SingleNodeHarness.genesis(3))],
-        stateIsSound: false),
+        isStateValid: false),
       seed: 1, at: Instant(nanoseconds: 0))
     try node.checkInvariants()
   }

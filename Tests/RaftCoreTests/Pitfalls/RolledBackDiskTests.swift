@@ -127,7 +127,7 @@ struct RolledBackDiskTests {
     var harness = SingleNodeHarness(log: [1], hardState: HardState(term: Term(1), vote: nil))
     // The leader fails before the follower's log matches.
     try harness.append([], after: at(1, 7), commit: 6, term: 1)
-    #expect(harness.node.chosen == LogIndex(6) && harness.node.commit == .zero)
+    #expect(harness.node.knownCommit == LogIndex(6) && harness.node.commit == .zero)
     for _ in 0..<3 where harness.node.nextDeadline < .distantFuture {
       try harness.advanceToDeadline()
       #expect(harness.effects.preVoteRequests.isEmpty)

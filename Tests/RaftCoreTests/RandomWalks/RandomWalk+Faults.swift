@@ -111,7 +111,7 @@ extension RandomWalk {
 
   private mutating func injectDivergence(_ id: NodeID) {
     let isHealthy = cluster.servers.values.allSatisfy { server in
-      !server.hasDiverged && !server.disk.lostState && server.core?.stateIsSound ?? true
+      !server.hasDiverged && !server.disk.lostState && server.core?.isStateValid ?? true
     }
     guard isHealthy, cluster.isUp(id) else { return }
     cluster.servers[id]?.hasDiverged = true

@@ -46,7 +46,7 @@ struct RandomWalk {
       limits.bytesInFlight = [100, 1000, 8 << 20][Int(random.below(3))]
       limits.tailBytes = [0, 100, 400][Int(random.below(3))]
       limits.bodyBytes = limits.tailBytes
-      limits.recallBytes = 100
+      limits.readBackBytes = 100
       limits.turnBytes = limits.tailBytes == 0 ? 100 : 1 << 20
       limits.turnBytesBehind = limits.tailBytes == 400 ? 100 : 32 << 10
       limits.pinnedBytes = [0, 500, 1 << 20][Int(random.below(3))]
@@ -188,7 +188,7 @@ struct RandomWalk {
       ids = members?.filter { cluster.servers[$0] != nil } ?? ids
       try cluster.run(atMost: .seconds(12)) { cluster in
         cluster.hasConverged(ids) && cluster.requests.reads.isEmpty
-          && ids.allSatisfy { cluster[$0].stateIsSound }
+          && ids.allSatisfy { cluster[$0].isStateValid }
           && (cluster.requests.appended[requestID] != nil
             || cluster.requests.rejected[requestID] != nil)
       }

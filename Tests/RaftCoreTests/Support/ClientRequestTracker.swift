@@ -43,7 +43,7 @@ struct ClientRequestTracker {
       readsDone += 1
     }
     leaseReads += effects.leaseReads
-    for rejection in effects.refusedReads {
+    for rejection in effects.rejectedReads {
       guard reads.remove(rejection.ticket) != nil else {
         throw TestViolation("\(id) refuses read \(rejection.ticket), which does not wait there")
       }
@@ -51,9 +51,9 @@ struct ClientRequestTracker {
       readsRejected += 1
     }
     for result in effects.appended { appended[result.ticket] = result.position }
-    for result in effects.refusedProposals { rejected[result.ticket] = result.reason }
+    for result in effects.rejectedProposals { rejected[result.ticket] = result.reason }
     if let outcome = effects.transfer { transfers.append(outcome) }
-    for result in effects.refusedChanges { rejectedChanges[result.ticket] = result.reason }
+    for result in effects.rejectedChanges { rejectedChanges[result.ticket] = result.reason }
     if effects.quarantine != nil { quarantines += 1 }
     if effects.divergence != nil { divergences += 1 }
   }

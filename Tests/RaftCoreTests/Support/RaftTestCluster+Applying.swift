@@ -67,7 +67,7 @@ extension RaftTestCluster {
 
   /// Writes a durable snapshot and reports it to the Raft core.
   mutating func takeSnapshot(at id: NodeID) throws {
-    guard servers[id]?.hasDiverged == false, self[id].stateIsSound,
+    guard servers[id]?.hasDiverged == false, self[id].isStateValid,
       let snapshot = descriptor(at: id),
       snapshot.position.index > servers[id]?.disk.snapshot?.position.index ?? .zero
     else { return }
@@ -85,7 +85,7 @@ extension RaftTestCluster {
         Envelope(from: id, to: send.to, term: core.term, message: .snapshotChunk(chunk)))
     }
     for chunk in effects.chunks { try storeChunk(chunk, at: id) }
-    for logRead in effects.recalls {
+    for logRead in effects.logReads {
       guard let runID = servers[id]?.runID else { break }
       schedule(.logReadDone(id, runID: runID, logRead), after: diskDelay)
     }

@@ -26,7 +26,7 @@ extension RaftTestCluster {
     }
     try store(effects, of: id)
     try send(effects, of: id, core)
-    try apply(effects, at: id, core, wasSound: old.stateIsSound)
+    try apply(effects, at: id, core, wasSound: old.isStateValid)
     try requests.record(effects, of: id)
     try handle(effects, ofSnapshotsAt: id, core)
     if effects.oldCopy != nil { try restartWithNewIncarnation(id) }

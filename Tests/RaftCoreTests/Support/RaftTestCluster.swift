@@ -192,7 +192,7 @@ struct RaftTestCluster {
     case .logReadDone(let id, let runID, let logRead):
       guard let server = servers[id], server.runID == runID, server.core != nil else { return }
       logReads += 1
-      try step(id, .recalled(logRead, server.disk.entries(at: logRead.positions)))
+      try step(id, .readBack(logRead, server.disk.entries(at: logRead.positions)))
     case .snapshotComplete(let id, let runID, let snapshot):
       guard servers[id]?.runID == runID, isUp(id) else { return }
       let known = servers[id]?.disk.snapshot?.position.index ?? .zero

@@ -27,7 +27,7 @@ struct SingleNodeHarness {
       slots: slots)
     recovered.possiblyTornFrom = possiblyTornFrom.map { LogIndex($0) }
     node = RaftNode(id: n1, settings: settings, recovered: recovered, seed: 1, at: now)
-    now = now + settings.electionLeast
+    now = now + settings.minElectionTimeout
   }
 
   static func genesis(_ voters: Int) -> Entry {
@@ -139,7 +139,7 @@ struct SingleNodeHarness {
     guard case .leader(let leadership) = node.role else { return }
     let reply = HeartbeatReply(
       round: leadership.rounds.newest, mark: nil, applied: .zero, needsState: false, isFit: true,
-      loyalty: .zero)
+      stickiness: .zero)
     try step(
       .received(Envelope(from: peer, to: node.id, term: node.term, message: .heartbeatReply(reply)))
     )
@@ -203,7 +203,7 @@ extension Effects {
     committed += other.committed
     logWrites += other.logWrites
     readsReady += other.readsReady
-    self.refusedReads += other.refusedReads
+    self.rejectedReads += other.rejectedReads
   }
 
   /// All outgoing messages, including those that wait for the hard state to be durable.

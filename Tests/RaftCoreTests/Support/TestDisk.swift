@@ -32,7 +32,7 @@ struct TestDisk {
   var recovered: RecoveredRaftState {
     RecoveredRaftState(
       ballot: hardState, incarnation: incarnation, snapshot: snapshot, base: base, slots: slots,
-      stateIsSound: !lostState)
+      isStateValid: !lostState)
   }
 
   var last: LogPosition { slots.last?.position ?? base }

@@ -16,9 +16,9 @@ enum TraceFormatter {
     case .snapshotTaken(let snapshot): "took \(snapshot.position)"
     case .chunkStored(let position, let received): "stored \(position) \(received)"
     case .snapshotReceived(let snapshot): "received \(snapshot.position)"
-    case .recalled(let logRead, let entries):
+    case .readBack(let logRead, let entries):
       "read \(entries.count) of \(logRead.positions.count) back for \(logRead.purpose)"
-    case .rotted(let positions): "\(positions.count) rotted"
+    case .corrupted(let positions): "\(positions.count) rotted"
     case .transfer(let target): "transfer \(target?.description ?? "any")"
     case .peerReset(let peer): "reset \(peer)"
     case .connectionLost(let peer): "lost the connection of \(peer)"

@@ -248,9 +248,9 @@ struct AddressPinTests {
       .addUser("root", password: record), .grant(role: "root", to: "root"),
       .addUser("app", password: nil), .enable,
     ]
-    _ = cluster.replicas.call(1, .write(Command(.rights(changes)).encoded()[...]))
+    _ = cluster.replicas.call(1, .write(Command(.auth(changes)).encoded()[...]))
     cluster.advance(.milliseconds(200))
-    #expect(cluster.replicas[1].replica.store.asksWhoCalls)
+    #expect(cluster.replicas[1].replica.store.requiresAuthentication)
     let survivor = restartAlone()
     #expect(force(on: survivor) == ClientError(.notSignedIn).message)
     #expect(force(on: survivor, as: "app") == ClientError(.forbidden(.everything)).message)

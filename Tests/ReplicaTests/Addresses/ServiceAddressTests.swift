@@ -108,7 +108,7 @@ struct ServiceAddressTests {
     // The holder's guard is gone, and the margin keeps it from reporting a release in time.
     cluster.replicas.step(holder, .serviceExpiryMargin(.seconds(20)))
     cluster.replicas.step(holder, .service(first, .guardGone))
-    cluster.change(.recall(first, number))
+    cluster.change(.revoke(first, number))
     #expect(cluster.waitUntil(.seconds(3)) { $0.holders(self.first).isEmpty })
     #expect(cluster.waitUntil(.seconds(8)) { $0.holders(self.first).count == 1 })
     #expect(cluster.conflicts.isEmpty)
@@ -119,7 +119,7 @@ struct ServiceAddressTests {
     var cluster = makeCluster(ServiceAddressTestCluster.service(101))
     let holder = try #require(cluster.holders(first).first)
     cluster.change(.move(first, to: NodeID(UInt64(holder))))
-    #expect(cluster.replicas[holder].replica.store.services.entries[first]?.wish == nil)
+    #expect(cluster.replicas[holder].replica.store.services.entries[first]?.requestedHolder == nil)
   }
 
   @Test("an operator's move and a drained node take milliseconds")

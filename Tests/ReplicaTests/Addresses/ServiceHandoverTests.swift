@@ -71,7 +71,7 @@ struct ServiceHandoverTests {
     let replicas = scenario.cluster.replicas
     #expect(!replicas[scenario.holder].isUp)
     let table = replicas[try #require(replicas.leader)].replica.state.store.services
-    #expect(table.entries.values.allSatisfy { $0.hold?.reason == .asked })
+    #expect(table.entries.values.allSatisfy { $0.hold?.reason == .requested })
   }
 
   @Test("a stopping leader hands over after a slow drain of the VIP")
@@ -140,8 +140,8 @@ struct ServiceHandoverTests {
     scenario.cluster.replicas.step(scenario.holder, .stop)
     scenario.cluster.replicas.advance(.milliseconds(20))
     let table = scenario.cluster.replicas[scenario.holder].replica.state.store.services
-    let recalled = table.entries.filter { $1.hold?.isRecalled == true }.map(\.0)
-    #expect(recalled == (1...8).map(Cluster.address) + [last])
+    let readBack = table.entries.filter { $1.hold?.isRevoked == true }.map(\.0)
+    #expect(readBack == (1...8).map(Cluster.address) + [last])
   }
 
   @Test("a stop waits for a slow release")

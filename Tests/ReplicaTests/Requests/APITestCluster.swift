@@ -37,7 +37,7 @@ final class APITestCluster: TimeAndRandomSource {
     advance(.milliseconds(60))
     let record = PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: [1])
     apply(
-      .rights(
+      .auth(
         [
           .addUser("root", password: record), .grant(role: "root", to: "root"),
           .addUser("ann", password: nil), .addRole("app"), .grant(role: "app", to: "ann"), .enable,

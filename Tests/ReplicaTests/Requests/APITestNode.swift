@@ -36,7 +36,7 @@ final class APITestNode: AuditSink, Authenticator {
   }
 
   func deliverOutputs() {
-    services.requiresAuthentication = replica.store.asksWhoCalls
+    services.requiresAuthentication = replica.store.requiresAuthentication
     port.update(
       replica.replyHeader, leader: replica.core.leader, isReplayingLog: replica.isReplayingLog)
     // Smaller tags are those of calls that a test makes directly.
@@ -57,7 +57,7 @@ final class APITestNode: AuditSink, Authenticator {
 
   func record(_ event: AuditEvent) { events.append(event) }
 
-  var generation: UInt64 { replica.store.rightsHash }
+  var generation: UInt64 { replica.store.authHash }
 
   func identify(
     _ credential: Credential, isStillNeeded isWanted: @escaping () -> Bool,
@@ -90,11 +90,11 @@ final class APITestNode: AuditSink, Authenticator {
     completion(.success(PasswordRecord(salt: [salt], cost: 1, passes: 1, publicKey: password)))
   }
 
-  func isRoot(_ caller: Caller) -> Bool { replica.store.rights.isRoot(caller) }
-  func hasUser(_ name: String) -> Bool { replica.store.rights.entry(of: name) != nil }
+  func isRoot(_ caller: Caller) -> Bool { replica.store.auth.isRoot(caller) }
+  func hasUser(_ name: String) -> Bool { replica.store.auth.entry(of: name) != nil }
 
   func password(of user: String) -> (record: PasswordRecord, number: UInt64)? {
-    guard let entry = replica.store.rights.entry(of: user) else { return nil }
+    guard let entry = replica.store.auth.entry(of: user) else { return nil }
     return entry.password.map { ($0, entry.number) }
   }
 

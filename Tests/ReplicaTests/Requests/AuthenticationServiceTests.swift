@@ -24,7 +24,7 @@ struct AuthenticationServiceTests {
   /// A change that the follower has not applied when the next request arrives.
   private func changeUnseen(_ changes: AuthChange...) {
     cluster.replicas.isolate(cluster.follower)
-    cluster.apply(.rights(changes))
+    cluster.apply(.auth(changes))
     cluster.replicas.heal()
   }
 
@@ -50,7 +50,7 @@ struct AuthenticationServiceTests {
     #expect(authenticate("bob:right").value == .user("bob", password: 0))
     changeUnseen(.grant(role: "root", to: "bob"))
     #expect(authenticate("bob:right", as: .root).value == .user("bob", password: 0))
-    cluster.apply(.rights([.disable]))
+    cluster.apply(.auth([.disable]))
     changeUnseen(.enable)
     #expect(authenticate("bob:right").value == .user("bob", password: 0))
     #expect(audited.isEmpty)
@@ -62,22 +62,22 @@ struct AuthenticationServiceTests {
     let login = cluster.run(cluster.context(at: cluster.follower), for: .milliseconds(500)) {
       $0.logIn("ann", password: Bytes("right".utf8), $1)
     }
-    #expect(login.value?.text == "\(cluster.store.rightsHash)")
+    #expect(login.value?.text == "\(cluster.store.authHash)")
   }
 
   @Test("a node without a quorum does not call a password wrong")
   func noQuorum() {
     cluster.replicas.isolate(cluster.follower)
-    cluster.apply(.rights([.addUser("bob", password: nil)]))
+    cluster.apply(.auth([.addUser("bob", password: nil)]))
     let error = authenticate("bob:right", for: .seconds(4)).error
     #expect(error?.code == .noQuorum && error?.retryable == true && audited.isEmpty)
   }
 
   @Test("a credential that a leaderless node has ignored leads to a retry, not to a denial")
   func ignoredCredential() throws {
-    cluster.apply(.rights([.disable]))
+    cluster.apply(.auth([.disable]))
     cluster.replicas.isolate(cluster.follower)
-    cluster.apply(.rights([.enable]))
+    cluster.apply(.auth([.enable]))
     cluster.advance(.seconds(2))
     try #require(authenticate("ann:right").value == .some(nil))
     cluster.replicas.heal()
@@ -119,7 +119,7 @@ struct AuthenticationServiceTests {
   func rejections() {
     _ = write(.put("a1", lease: LeaseID(5)))
     _ = write(
-      .rights([.permit(role: "r", Permission(.readAndWrite, on: .prefix(Bytes("b".utf8))))]))
+      .auth([.permit(role: "r", Permission(.readAndWrite, on: .prefix(Bytes("b".utf8))))]))
     _ = write(.service(.drain(NodeID(2), true)))
     cluster.context(at: cluster.follower).submit(.changeMembership(.remove(NodeID(2)))) { _ in }
     cluster.advance(.milliseconds(50))

@@ -103,7 +103,7 @@ struct MembershipChangeAtVIPTests {
   func pin(demotes: Bool) throws {
     let address = ServiceAddressTestCluster.address(101)
     let assignment = ServiceAddressOperation.Assignment(
-      node: leader, life: 1, linger: .seconds(2), reason: .free)
+      node: leader, runID: 1, releaseDelay: .seconds(2), reason: .free)
     cluster.apply(.service(.define(ServiceAddressTestCluster.service(101))))
     cluster.apply(.service(.pin(address, .adopt(over: nil, assignment, isForced: true))))
     cluster.apply(.service(.pin(address, .pin)))

@@ -31,7 +31,7 @@ struct MemoryShortageTests {
     let changes: [AuthChange] = users.flatMap {
       [.addUser($0, password: record), .grant(role: "root", to: $0)]
     }
-    _ = replicas.call(leader, .write(Command(.rights(changes + [.enable])).encoded()[...]))
+    _ = replicas.call(leader, .write(Command(.auth(changes + [.enable])).encoded()[...]))
   }
 
   /// Measures as a node does, with the store as its only use of memory.

@@ -84,7 +84,7 @@ struct RetryWithoutSpaceTests {
   mutating func deposed() {
     fill(disk: false)
     replicas.isolate(leader)
-    replicas.advance(replicas[leader].replica.state.settings.consensus.electionLeast)
+    replicas.advance(replicas[leader].replica.state.settings.consensus.minElectionTimeout)
     #expect(replicas[leader].replica.core.isLeader)
     #expect(outcome(put("a")) == .unknown)
   }

@@ -112,7 +112,7 @@ struct WatchServiceTests {
     let consumer = WatchConsumer("a", .init(waitsForLeader: true), in: context).pull()
     cluster.advance(.milliseconds(50))
     cluster.replicas.isolate(cluster.follower)
-    cluster.apply(.rights([.revoke(role: "app", from: "ann")]))
+    cluster.apply(.auth([.revoke(role: "app", from: "ann")]))
     cluster.apply(.put("a1"))
     cluster.advance(.seconds(11))
     cluster.replicas.heal()
@@ -125,14 +125,14 @@ struct WatchServiceTests {
     let consumer = WatchConsumer("a", in: cluster.context(at: cluster.follower))
     consumer.watch.next { _ in }
     cluster.advance(.milliseconds(50))
-    cluster.apply(.rights([.revoke(role: "app", from: "ann")]))
+    cluster.apply(.auth([.revoke(role: "app", from: "ann")]))
     #expect(consumer.pull().error?.code == .permissionDenied)
   }
 
   @Test("a lagging follower honors a new permission, for a watch and for a stale read")
   func laggingPermission() {
     cluster.replicas.isolate(cluster.follower)
-    cluster.apply(.rights([APITestCluster.permit("b")]))
+    cluster.apply(.auth([APITestCluster.permit("b")]))
     cluster.replicas.heal()
     let context = cluster.context(at: cluster.follower)
     let (allowed, denied) = (

@@ -54,7 +54,7 @@ struct WebSessionServiceTests {
     "a creation that is denied or abandoned leaves no lease", arguments: [nil, 0, 1] as [UInt64?])
   func unfinished(abandonedAfter steps: UInt64?) {
     let context = cluster.context(at: cluster.follower)
-    if steps == nil { cluster.apply(.rights([.revoke(role: "app", from: "ann")])) }
+    if steps == nil { cluster.apply(.auth([.revoke(role: "app", from: "ann")])) }
     _ = create(in: context, for: .milliseconds(5 * (steps ?? 20)))
     context.end()
     cluster.advance(.milliseconds(100))

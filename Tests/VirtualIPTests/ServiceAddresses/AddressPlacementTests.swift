@@ -120,9 +120,9 @@ struct AddressPlacementTests {
       #expect(decision() == .stay)
     }
     nodes[0].isDrained = true
-    #expect(decision() == .assign(NodeID(2), .asked))
-    (nodes[0].isDrained, entry.wish) = (false, NodeID(2))
-    #expect(decision() == .assign(NodeID(2), .asked))
+    #expect(decision() == .assign(NodeID(2), .requested))
+    (nodes[0].isDrained, entry.requestedHolder) = (false, NodeID(2))
+    #expect(decision() == .assign(NodeID(2), .requested))
     nodes[1].health[address(1)] = ServiceHealth(.unknown, "probing")
     #expect(decision() == .stay)
   }

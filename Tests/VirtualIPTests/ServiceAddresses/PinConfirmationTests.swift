@@ -19,9 +19,10 @@ struct PinConfirmationTests {
       var pin = AddressPin(at: LogIndex(9))
       (pin.isEnding, pin.isRestored) = (true, isRestored)
       entry.hold = AddressAssignment(
-        number: number, node: NodeID(1), life: run, linger: .zero, since: .zero, reason: .free)
+        number: number, node: NodeID(1), runID: run, releaseDelay: .zero, since: .zero,
+        reason: .free)
       entry.hold?.pin = pin
-      var report = AddressCandidateReport(life: 1, linger: .zero)
+      var report = AddressCandidateReport(runID: 1, releaseDelay: .zero)
       (report.appliedIndex, report.pins[entry.service.address]) = (LogIndex(applied), found)
       var record = CandidateHealthRecord(report, at: now)
       record.staleAt = .distantFuture
@@ -42,7 +43,7 @@ struct PinConfirmationTests {
     var harness = SchedulerHarness()
     let address = harness.entries[0].service.address
     harness.entries[0].hold = AddressAssignment(
-      number: 5, node: NodeID(1), life: run, linger: .zero, since: .zero, reason: .free)
+      number: 5, node: NodeID(1), runID: run, releaseDelay: .zero, since: .zero, reason: .free)
     harness.entries[0].hold?.pin = AddressPin(at: LogIndex(9))
     harness.health[1] = ServiceHealth(.unable, "another host answers")
     harness.commit()

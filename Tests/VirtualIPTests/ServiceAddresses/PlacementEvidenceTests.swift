@@ -22,7 +22,7 @@ struct PlacementEvidenceTests {
     #expect(leader.holder == 1, "the other nodes may be about to notice the same")
     leader.run(seconds: 2)
     #expect(leader.holder == 2)
-    leader.entries[0].wish = NodeID(3)
+    leader.entries[0].requestedHolder = NodeID(3)
     leader.commit()
     leader.run(seconds: 2)
     #expect(leader.holder == 3)

@@ -62,10 +62,10 @@ struct SchedulerHarness {
 
   mutating func report(from node: NodeID) {
     guard let found = health[node.number] else { return }
-    var report = AddressCandidateReport(life: 1, linger: Self.times.sublease)
+    var report = AddressCandidateReport(runID: 1, releaseDelay: Self.times.sublease)
     report.appliedIndex = index
     for entry in entries { report.health[entry.service.address] = found }
-    report.released = entries.compactMap(\.hold).filter { $0.node == node && $0.isRecalled }.map(
+    report.released = entries.compactMap(\.hold).filter { $0.node == node && $0.isRevoked }.map(
       \.number)
     editReport(node.number, &report)
     _ = scheduler.handleReport(report, from: node, entries, at: now)
@@ -73,20 +73,21 @@ struct SchedulerHarness {
 
   private mutating func apply(_ operation: ServiceAddressOperation) {
     for (i, entry) in entries.enumerated() {
-      if case .recall(entry.service.address, _) = operation { entries[i].hold?.isRecalled = true }
+      if case .revoke(entry.service.address, _) = operation { entries[i].hold?.isRevoked = true }
       if case .confirm(entry.service.address, _) = operation { entries[i].hold?.retired = nil }
       if case .pin(entry.service.address, .adopt(_, let next, false)) = operation {
         entries[i].hold?.number = index.next.number
-        entries[i].hold?.life = next.life
+        entries[i].hold?.runID = next.runID
       }
       guard case .pass(entry.service.address, _, let next) = operation else { continue }
       entries[i].end(at: .zero)
       guard let next else { continue }
       entries[i].hold = AddressAssignment(
-        number: index.next.number, node: next.node, life: next.life, linger: next.linger,
+        number: index.next.number, node: next.node, runID: next.runID,
+        releaseDelay: next.releaseDelay,
         since: .zero, reason: next.reason)
       entries[i].hold?.downtime = next.downtime
-      entries[i].wish = nil
+      entries[i].requestedHolder = nil
     }
     commit()
   }

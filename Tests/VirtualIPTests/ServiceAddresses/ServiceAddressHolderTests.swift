@@ -14,7 +14,7 @@ struct ServiceAddressHolderTests {
 
   init() {
     entry.hold = AddressAssignment(
-      number: 7, node: NodeID(1), life: 1, linger: .zero, since: .zero, reason: .free)
+      number: 7, node: NodeID(1), runID: 1, releaseDelay: .zero, since: .zero, reason: .free)
     holder.update([entry], at: now)
     send(.health(ServiceHealth(.healthy)))
     _ = report()

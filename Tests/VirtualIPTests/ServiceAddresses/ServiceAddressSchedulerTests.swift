@@ -20,7 +20,7 @@ struct ServiceAddressSchedulerTests {
     let entries = [ServiceAddressEntry(service)]
     let times = ServiceAddressTiming(
       maxElectionTimeout: .milliseconds(600), heartbeat: .milliseconds(50))
-    var report = AddressCandidateReport(life: 1, linger: times.sublease)
+    var report = AddressCandidateReport(runID: 1, releaseDelay: times.sublease)
     report.health[address] = ServiceHealth(.healthy)
     var scheduler = ServiceAddressScheduler(times)
     scheduler.becomeLeader(Term(1), at: Instant(nanoseconds: 0))
@@ -35,7 +35,7 @@ struct ServiceAddressSchedulerTests {
     _ = scheduler.handleReport(report, from: node, entries, at: now)
     let late = scheduler.decide(entries, cluster, at: now)
     let assignment = ServiceAddressOperation.Assignment(
-      node: node, life: 1, linger: times.sublease, reason: .free)
+      node: node, runID: 1, releaseDelay: times.sublease, reason: .free)
     #expect(late == [ServiceAddressOperation.pass(address, over: nil, next: assignment)])
   }
 
@@ -47,7 +47,7 @@ struct ServiceAddressSchedulerTests {
     }
     let times = ServiceAddressTiming(
       maxElectionTimeout: .milliseconds(600), heartbeat: .milliseconds(50))
-    var report = AddressCandidateReport(life: 1, linger: times.sublease)
+    var report = AddressCandidateReport(runID: 1, releaseDelay: times.sublease)
     for address in addresses { report.health[address] = ServiceHealth(.healthy) }
     var scheduler = ServiceAddressScheduler(times)
     scheduler.becomeLeader(Term(1), at: Instant(nanoseconds: 0))
@@ -57,7 +57,7 @@ struct ServiceAddressSchedulerTests {
       _ = scheduler.handleReport(report, from: node, entries, at: now)
       let decided = scheduler.decide(entries, cluster, at: now)
       let assignment = ServiceAddressOperation.Assignment(
-        node: node, life: 1, linger: times.sublease, reason: .free)
+        node: node, runID: 1, releaseDelay: times.sublease, reason: .free)
       #expect(decided == [ServiceAddressOperation.pass(address, over: nil, next: assignment)])
     }
   }
@@ -66,16 +66,16 @@ struct ServiceAddressSchedulerTests {
   func recalledByEarlierLeader() throws {
     var leader = SchedulerHarness { $0.nodes = [NodeID(1)] }
     leader.run(seconds: 1)
-    let recalled = try #require(leader.entries[0].hold)
-    leader.entries[0].hold?.isRecalled = true
+    let readBack = try #require(leader.entries[0].hold)
+    leader.entries[0].hold?.isRevoked = true
     leader.editReport = { _, report in report.released = [] }
     leader.scheduler.becomeLeader(Term(2), at: leader.now)
     leader.commit()
     leader.run(seconds: 1)
-    #expect(leader.entries[0].hold?.number == recalled.number, "its lease may still be running")
+    #expect(leader.entries[0].hold?.number == readBack.number, "its lease may still be running")
     leader.run(seconds: 2)
     let hold = try #require(leader.entries[0].hold)
-    #expect(hold.node == recalled.node && hold.number > recalled.number && !hold.isRecalled)
+    #expect(hold.node == readBack.node && hold.number > readBack.number && !hold.isRevoked)
   }
 
   @Test("a new term cancels the wakeup of the previous one, even without a step-down")

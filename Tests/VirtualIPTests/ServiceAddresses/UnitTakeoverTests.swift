@@ -46,14 +46,14 @@ struct UnitTakeoverTests {
     var leader = makeLeader()
     leader.run(seconds: 2)
     leader.health[3] = SchedulerHarness.survivors
-    leader.entries[0].wish = NodeID(2)
+    leader.entries[0].requestedHolder = NodeID(2)
     leader.run(seconds: 2)
     #expect(leader.condition.state == .serving && leader.condition.standbys.isEmpty)
     leader.powerOff(1)
     leader.run(seconds: 20)
     #expect(
       leader.condition.state == .down && leader.condition.problem.contains("2 processes left"))
-    leader.editReport = { node, report in if node == 3 { report.life = 2 } }
+    leader.editReport = { node, report in if node == 3 { report.runID = 2 } }
     leader.health[3] = ServiceHealth(.unknown, "starting")
     leader.run(seconds: 2)
     #expect(leader.holder != 2)
@@ -89,7 +89,7 @@ struct UnitTakeoverTests {
     var leader = makeLeader()
     leader.run(seconds: 1)
     leader.scheduler.becomeLeader(Term(2), at: leader.now)
-    (leader.health[3], leader.entries[0].wish) = (nil, NodeID(2))
+    (leader.health[3], leader.entries[0].requestedHolder) = (nil, NodeID(2))
     leader.run(seconds: 1)
     #expect(leader.holder == 1)
     leader.run(seconds: 2)
@@ -102,7 +102,7 @@ struct UnitTakeoverTests {
     leader.run(seconds: 3)
     if isRemovedFirst { leader.entries = [ServiceAddressEntry(leader.entries[0].service)] }
     leader.entries[0].service.options.unit = SchedulerHarness.unit
-    leader.entries[0].hold?.isRecalled = true
+    leader.entries[0].hold?.isRevoked = true
     leader.commit()
     leader.editReport = { node, report in if node == 2 { report.appliedIndex = LogIndex(11) } }
     leader.run(seconds: 10)

@@ -36,7 +36,7 @@ extension Nemesis {
         _ = try? await self.client.demoteMember(node)
       }
     } until: { status in
-      status == (isRemoval ? .stranger : .learner)
+      status == (isRemoval ? .nonMember : .learner)
     }
     return ActiveFault(summary: "\(isRemoval ? "remove" : "demote") \(node)", duration: duration) {
       () async throws(HarnessError) in
@@ -82,7 +82,7 @@ extension Nemesis {
       if let view = try? await client.members(), view.leader != nil, view.isCommitted,
         !view.isJoint
       {
-        let status = view[node]?.standing ?? .stranger
+        let status = view[node]?.memberStatus ?? .nonMember
         if isReached(status) { return true }
         if status != .joining { await change() }
       }

@@ -89,7 +89,7 @@ final class StatusAccuracyChecker: Sendable {
   /// - Returns: The violations found.
   func verifyFaultTolerance() async throws(HarnessError) -> [String] {
     guard let status = await statusWithFaultTolerance() else { return ["nobody tells the status"] }
-    let voters = status.nodes.filter { $0.reachable && $0.standing == .voter }.map(\.id)
+    let voters = status.nodes.filter { $0.reachable && $0.memberStatus == .voter }.map(\.id)
     let lost = Array(voters.shuffled().prefix(status.canLose))
     guard !lost.isEmpty else {
       let nodes = status.nodes.map { "\($0.id) \($0.role) at \($0.lastIndex.number) \($0.remarks)" }

@@ -41,14 +41,16 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
   }
 
   var addressTiming: ServiceAddressTiming {
-    ServiceAddressTiming(maxElectionTimeout: settings.electionMost, heartbeat: settings.heartbeat)
+    ServiceAddressTiming(
+      maxElectionTimeout: settings.maxElectionTimeout, heartbeat: settings.heartbeat)
   }
 
-  private var vipLifetime: UInt8 { GuardHello.lifetime(outlasting: settings.electionLeast) }
+  private var vipLifetime: UInt8 { GuardHello.lifetime(outlasting: settings.minElectionTimeout) }
 
   func leasePolicy(_ tier: FencingTier) -> AddressLeasePolicy {
     AddressLeasePolicy(
-      tier, minElectionTimeout: settings.electionLeast, lifetime: .seconds(UInt64(vipLifetime)))
+      tier, minElectionTimeout: settings.minElectionTimeout, lifetime: .seconds(UInt64(vipLifetime))
+    )
   }
 
   func startHosting(on node: SimulatedNode) {

@@ -20,7 +20,7 @@ extension SimulatedCluster {
     reach(.pinRequested)
     guard clientRandom.chance(1, in: 2) else { return }
     // The holder may learn of the pin only after the leader has applied its end.
-    schedule(at: now + clientRandom.span(from: .zero, to: settings.electionMost)) {
+    schedule(at: now + clientRandom.span(from: .zero, to: settings.maxElectionTimeout)) {
       [unowned self] in
       if isSafetyPhase { change(.pin(address, .unpin)) }
     }

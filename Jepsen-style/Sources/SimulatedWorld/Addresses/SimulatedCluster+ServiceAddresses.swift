@@ -95,7 +95,7 @@ extension SimulatedCluster {
     guard parameters.services > 0 else { return }
     repairHooks()
     for node in nodes { node.host?.programs.failingChecks = [] }
-    try run(until: now + settings.electionMost * 2 + SwarmConfiguration.checkInterval)
+    try run(until: now + settings.maxElectionTimeout * 2 + SwarmConfiguration.checkInterval)
   }
 
   /// Repairs the hook everywhere but on the holder, so that a failing one must move the address.
@@ -121,11 +121,11 @@ extension SimulatedCluster {
     let assignment = { leader.process?.replica.state.store.services.entries[address]?.hold }
     guard let holder = assignment().map({ node($0.node) }), holder.isUp else { return false }
     killGuard(of: holder, for: .milliseconds(20))
-    try run(until: now + settings.electionLeast) { assignment()?.isRecalled == true }
-    if assignment()?.isRecalled == true, sendOperatorRequest(leader, .transferLeadership(to: nil)) {
+    try run(until: now + settings.minElectionTimeout) { assignment()?.isRevoked == true }
+    if assignment()?.isRevoked == true, sendOperatorRequest(leader, .transferLeadership(to: nil)) {
       reach(.moveInterrupted)
     }
-    try run(until: now + settings.electionMost * 2)
+    try run(until: now + settings.maxElectionTimeout * 2)
     return true
   }
 
@@ -158,7 +158,7 @@ extension SimulatedCluster {
       // The address is not settled while an operator has asked to move it to a node that is able to
       // take it.
       let isMovePending =
-        entry.wish.map { canServe($0) && !isPooled(service, at: $0, table) } ?? false
+        entry.requestedHolder.map { canServe($0) && !isPooled(service, at: $0, table) } ?? false
       guard !isMovePending, fleet?.isReachable(service.address) == true else { return false }
       let satisfiesPolicy =
         service.policy != .leader || assignment.node == leader?.id || leader.map(isWitness) == true
@@ -166,7 +166,7 @@ extension SimulatedCluster {
       // address does not prove that, because a removed node keeps its addresses until their leases
       // expire.
       let held = node(assignment.node).process?.replica.heldServiceAddresses ?? []
-      return satisfiesPolicy && !assignment.isRecalled && canServe(assignment.node)
+      return satisfiesPolicy && !assignment.isRevoked && canServe(assignment.node)
         && isTogether && held.contains(service.address)
     }
   }
@@ -219,9 +219,11 @@ extension SimulatedCluster {
     for entry in table.entries.values {
       let address = entry.service.address
       let holders = holders(of: address)
-      let assignment = entry.hold.map { "\($0.number) of \($0.node), recalled: \($0.isRecalled)" }
+      let assignment = entry.hold.map { "\($0.number) of \($0.node), recalled: \($0.isRevoked)" }
       note(
-        "!!", "\(address): \(assignment ?? "free"), wish \(entry.wish?.number ?? 0), at \(holders)")
+        "!!",
+        "\(address): \(assignment ?? "free"), wish \(entry.requestedHolder?.number ?? 0), at \(holders)"
+      )
     }
     for candidate in leader?.process?.replica.serviceOverview?.candidates ?? [] {
       for (address, health) in candidate.health where health.state != .healthy {
@@ -235,7 +237,7 @@ extension SimulatedCluster {
   private func flapChecks(at node: SimulatedNode) throws(SimulationViolation) {
     node.host?.programs.flaps = true
     defer { node.host?.programs.flaps = false }
-    try run(until: now + max(settings.electionMost * 3, SwarmConfiguration.checkInterval * 3))
+    try run(until: now + max(settings.maxElectionTimeout * 3, SwarmConfiguration.checkInterval * 3))
   }
 
   /// Excessive drift can give a balancer two holders, which misdirects the replies to the new one's

@@ -230,7 +230,7 @@ extension SimulatedCluster {
       // A session must not expire before its TTL. The check tolerates 2.5 times the maximum clock
       // drift, because one node's clock may be fast while another's is slow.
       guard !session.mayBeEnded,
-        idle + 1 + idle * parameters.driftMost / 400_000 < session.timeToLive
+        idle + 1 + idle * parameters.maxDrift / 400_000 < session.timeToLive
       else { return }
       fail("a\(index) loses its session of \(session.timeToLive) ms, \(idle) ms after a use")
     case .failure: break

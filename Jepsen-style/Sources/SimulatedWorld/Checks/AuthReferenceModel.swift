@@ -12,10 +12,10 @@ struct AuthReferenceModel {
   mutating func apply(_ changes: [AuthChange]) -> CommandResult.Outcome {
     var next = self
     for change in changes {
-      if let error = next.apply(change) { return .refused(.rights(error)) }
+      if let error = next.apply(change) { return .refused(.auth(error)) }
     }
     self = next
-    return .rightsChanged
+    return .authChanged
   }
 
   /// Applies one change to users or roles and returns its error, if any. Supports only the changes
@@ -123,7 +123,7 @@ private enum RequiredPermission {
     // lease is the holder's entry in the lock's wait queue. Write permission on the queue's key
     // range is therefore enough.
     case .release(let guarded): return lock + [.write(guarded.places)]
-    case .lease(.pass), .compact, .raiseRevision, .service, .rights, .quota:
+    case .lease(.pass), .compact, .raiseRevision, .service, .auth, .quota:
       return lock + [.everything]
     }
   }

@@ -62,7 +62,7 @@ struct ObservedNodeState {
     leaseReads = replica.leaseReads
     hasCorruptEntries = !replica.state.core.log.faulty.isEmpty
     isRewound = replica.isReplayingLog
-    isStateValid = replica.state.core.stateIsSound
+    isStateValid = replica.state.core.isStateValid
   }
 
   /// Checks the invariants between consecutive iterations (Raft paper, figure 3, and the replica's

@@ -152,7 +152,7 @@ struct ReferenceStore {
     case .settle(let name, let sentAgo): return result(.settled(settle(name, sentAgo)))
     // Simulated clients never send this operation.
     case .service: return rejected(.malformed)
-    case .rights(let changes): return result(permissions.apply(changes))
+    case .auth(let changes): return result(permissions.apply(changes))
     case .quota(let quota):
       quotas[Self.text(quota.prefix)] = quota.isUnlimited ? nil : quota
       return result(.quotaChanged)

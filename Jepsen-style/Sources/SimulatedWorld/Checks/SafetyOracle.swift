@@ -188,7 +188,7 @@ struct SafetyOracle {
       return (transaction.success + transaction.failure).compactMap { step in
         if case .put(let put) = step { number(put.value.suffix(8)) } else { nil }
       }
-    case .delete, .compact, .session, .lease, .add, .settle, .release, .service, .rights,
+    case .delete, .compact, .session, .lease, .add, .settle, .release, .service, .auth,
       .raiseRevision, .quota:
       return []
     }

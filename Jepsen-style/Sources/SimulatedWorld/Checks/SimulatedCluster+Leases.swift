@@ -50,8 +50,9 @@ extension SimulatedCluster {
       }
       let uncovered = voters.compactMap { voter -> Term? in
         guard let contact = voter.contacts.lastLeaderContact else { return nil }
-        let heard = node.clock.local(voter.clock.simulationTime(contact.at))
-        return heard <= leadership.heard + Self.rounding ? nil : contact.term
+        let lastLeaderContact = node.clock.local(voter.clock.simulationTime(contact.at))
+        return lastLeaderContact <= leadership.lastLeaderContact + Self.rounding
+          ? nil : contact.term
       }
       if voters.count - uncovered.count > voterSet.count / 2 { continue }
       // A paused candidate may count its votes after the voters have followed a newer leader.

@@ -50,7 +50,7 @@ extension SimulatedCluster {
       guard let since = node(voter).unresponsiveSince else { return false }
       // Add 10 % to the election timeout, because the leader measures it with a clock that may be
       // slow.
-      return since + settings.electionMost * 11 / 10 < now || since < requestedAt ?? since
+      return since + settings.maxElectionTimeout * 11 / 10 < now || since < requestedAt ?? since
     }
     if nodes.contains(where: { $0.unresponsiveSince != nil }) {
       reach(.changeBesideFailedNode)

@@ -61,7 +61,8 @@ extension SimulatedCluster {
       guard let lastContact = node.contacts.lastQuorumContact(of: voterSet, by: node.id) else {
         continue
       }
-      guard local <= max(lastContact, since) + settings.electionMost * 2 + settings.heartbeat * 2
+      guard
+        local <= max(lastContact, since) + settings.maxElectionTimeout * 2 + settings.heartbeat * 2
       else {
         throw SimulationViolation(
           "\(node.id) leads \(view.term) and hears no majority of \(voterSet)")
@@ -84,7 +85,7 @@ extension SimulatedCluster {
       guard let followed = node.contacts.followed, followed.term < envelope.term,
         !oracle.isTransfer(envelope.term)
       else { return }
-      guard node.clock.local(now) >= followed.at + settings.electionLeast else {
+      guard node.clock.local(now) >= followed.at + settings.minElectionTimeout else {
         throw SimulationViolation(
           "\(node.id) votes in \(envelope.term) and heard the leader of \(followed.term) just now")
       }

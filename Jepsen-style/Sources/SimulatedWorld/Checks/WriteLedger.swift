@@ -11,7 +11,7 @@ struct WriteLedger {
 
   mutating func recordSubmission(_ command: Command) {
     switch command.operation {
-    case .put, .putFor, .delete, .transaction, .add, .session, .settle, .release, .rights,
+    case .put, .putFor, .delete, .transaction, .add, .session, .settle, .release, .auth,
       .raiseRevision, .lease(.grant), .quota:
       balances[command, default: 0] += 1
     // Leaders propose or repeat these commands themselves.

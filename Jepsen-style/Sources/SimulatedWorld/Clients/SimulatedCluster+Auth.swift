@@ -22,7 +22,7 @@ extension SimulatedCluster {
     guard parameters.hasUsers else { return nil }
     guard !oracle.responseChecker.hasUsers else {
       return clientRandom.chance(1, in: 2)
-        ? .coordinate(Command(.rights([change()])), value: nil) : nil
+        ? .coordinate(Command(.auth([change()])), value: nil) : nil
     }
     let record = PasswordRecord(salt: [1], cost: 1, passes: 1, publicKey: [1])
     let others = ["u0", "u1", "u2"]
@@ -32,7 +32,7 @@ extension SimulatedCluster {
       + ["all", "some"].map { .addRole($0) }
       + [.permit(role: "all", Permission(.readAndWrite, on: Self.allKeys))]
       + others.map { .grant(role: "all", to: $0) } + [.enable]
-    return .coordinate(Command(.rights(changes)), value: nil)
+    return .coordinate(Command(.auth(changes)), value: nil)
   }
 
   private static let allKeys = KeyRange(start: [32], end: .unbounded)

@@ -230,10 +230,10 @@ extension SimulatedCluster {
     let startTime = now
     // Allow for slow clocks and commit latency.
     let margin =
-      parameters.delayLeast * 4 + parameters.delayMean * 20 + parameters.syncMean * 10 + .seconds(1)
+      parameters.minDelay * 4 + parameters.delayMean * 20 + parameters.syncMean * 10 + .seconds(1)
     func deadline(_ lease: ReferenceStore.Lease) -> Instant {
       let time = TimeSpan.milliseconds(
-        lease.timeToLive + lease.timeToLive * parameters.driftMost / 900_000)
+        lease.timeToLive + lease.timeToLive * parameters.maxDrift / 900_000)
       return max(lease.renewed, startTime) + time + margin
     }
     while let next = oracle.responseChecker.store.leases.values.map(deadline).min() {

@@ -119,7 +119,7 @@ extension SimulatedCluster {
       // The command was committed but rejected. An earlier attempt may still have taken effect.
       try completeOperation(index, operation.isUncertain ? .unknown : .failed, nil, inLog: true)
     case .deleted, .compacted, .lease, .renewed, .added, .settled, .serviceChanged,
-      .rightsChanged, .quotaChanged:
+      .authChanged, .quotaChanged:
       try oracle.recordResponse(stamp)
       try completeOperation(index, .ok, nil)
     }

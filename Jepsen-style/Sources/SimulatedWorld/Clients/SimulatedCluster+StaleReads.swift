@@ -13,7 +13,7 @@ extension SimulatedCluster {
   /// Schedules stale reads shortly after a node starts, timed so that some arrive before it has
   /// found a leader and some after.
   func scheduleStaleReads(afterStartOf node: SimulatedNode) {
-    for latest in [.milliseconds(1), settings.heartbeat, settings.electionMost * 2] {
+    for latest in [.milliseconds(1), settings.heartbeat, settings.maxElectionTimeout * 2] {
       schedule(.staleRead(node.nodeIndex), in: clientRandom.span(from: .zero, to: latest))
     }
   }

@@ -164,7 +164,7 @@ extension SimulatedCluster {
       crash(node, .power)
       try start(node)
     }
-    try run(until: now + settings.electionMost * 2)
+    try run(until: now + settings.maxElectionTimeout * 2)
     try checkAreSuspended(replaced)
     if !replaced.isEmpty { next.reach(.formerNodeSuperseded) }
     for node in late {

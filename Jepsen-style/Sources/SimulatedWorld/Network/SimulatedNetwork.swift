@@ -41,7 +41,7 @@ struct SimulatedNetwork {
     let spread = parameters.delayMean.nanoseconds
     var extra = random.below(spread + 1) + random.below(spread + 1)
     if random.chance(1, in: 100) { extra *= 10 }
-    return parameters.delayLeast + .nanoseconds(extra)
+    return parameters.minDelay + .nanoseconds(extra)
   }
 
   mutating func send(_ frame: PeerFrame, from: Int, to: Int, at now: Instant) -> SendOutcome {
@@ -114,7 +114,7 @@ struct SimulatedNetwork {
     return connections[index].waiting
   }
 
-  var maxRedialDelay: TimeSpan { parameters.redialMost }
+  var maxRedialDelay: TimeSpan { parameters.maxRedialDelay }
 
   /// The generation of the current or most recent connection on this path.
   func generation(_ from: Int, _ to: Int) -> UInt64 { connections[from * count + to].generation }
@@ -126,11 +126,11 @@ struct SimulatedNetwork {
 
   /// Ends all network faults and switches to LAN latency for the rest of the run.
   mutating func healPermanently() {
-    parameters.delayLeast = .microseconds(100)
+    parameters.minDelay = .microseconds(100)
     parameters.delayMean = .milliseconds(1)
     parameters.lossPerMille = 0
     parameters.copyPerMille = 0
-    parameters.redialMost = .milliseconds(100)
+    parameters.maxRedialDelay = .milliseconds(100)
     healPartitions()
     for index in connections.indices { connections[index].stalledUntil = nil }
   }

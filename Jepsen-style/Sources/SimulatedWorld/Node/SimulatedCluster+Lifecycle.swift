@@ -135,7 +135,7 @@ extension SimulatedCluster {
       virtualAddress: isWitness(node) ? nil : "10.0.0.1:1")
     settings.isWitness = isWitness(node)
     settings.makesBackups = parameters.makesBackups
-    if node.host != nil { settings.addressLeasePolicy = leasePolicy(.gate) }
+    if node.host != nil { settings.addressLeasePolicy = leasePolicy(.fence) }
     settings.servesAddresses = parameters.services > 0 && !settings.isWitness
     settings.limits.minSnapshotBytes = 1 << 20
     settings.limits.minIdleBytes = 1 << 10
@@ -233,7 +233,7 @@ extension SimulatedCluster {
     // Once fault injection has ended, schedule another start of the node. The start that the fault
     // scheduled has no effect if it came while the process was suspended and had not yet exited.
     if !isSafetyPhase, !node.isPermanentlyDown {
-      schedule(.start(node.nodeIndex), in: settings.electionLeast)
+      schedule(.start(node.nodeIndex), in: settings.minElectionTimeout)
     }
   }
 

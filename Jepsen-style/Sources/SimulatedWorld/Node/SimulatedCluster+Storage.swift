@@ -22,7 +22,7 @@ extension SimulatedCluster {
   private func finishSync(of node: SimulatedNode, at end: Instant) {
     node.syncEnd = end
     eventQueue.add(.storageDone(node.nodeIndex, runID: node.runID), at: end)
-    if end > now + settings.electionLeast / 2 {
+    if end > now + settings.minElectionTimeout / 2 {
       note("\(node.id)", "sync stalls for \(end.since(now).milliseconds) ms")
     }
   }
@@ -52,7 +52,8 @@ extension SimulatedCluster {
     var end = start
     for _ in syncs + 1..<node.disk.syncs { end = end + diskTime(node).since(start) }
     let duration = end.since(node.batchStart)
-    if node.batchStart <= max(safetyEnded, degradationEnded), duration > settings.electionMost {
+    if node.batchStart <= max(safetyEnded, degradationEnded), duration > settings.maxElectionTimeout
+    {
       stalledVoteWaitEnd = max(stalledVoteWaitEnd, end + min(duration, .seconds(4)))
     }
     storage.delayedResults = results

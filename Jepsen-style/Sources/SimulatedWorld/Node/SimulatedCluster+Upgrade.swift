@@ -77,7 +77,7 @@ extension SimulatedCluster {
     note("!!", "\(old.id) gets the new program")
     old.nextSupportedLevel = .newest
     guard old.isUp, old.pausedUntil == nil else { return }
-    restart(old, downtime: settings.electionMost)
+    restart(old, downtime: settings.maxElectionTimeout)
   }
 
   /// Checks that a node never activates a cluster feature level that its binary does not support.

@@ -76,7 +76,7 @@ extension SimulatedCluster {
       let start = now
       guard let status = try status(of: reporter) else { return }
       let health = ClusterAssessment(status)
-      let isWritten = try write(probe, now + settings.electionMost * 2, [reporter])
+      let isWritten = try write(probe, now + settings.maxElectionTimeout * 2, [reporter])
       var untrue = unreachableAddresses(in: status, health)
       if health.writes == .working, !isWritten { untrue.append("writes") }
       if health.writes == .failing, isWritten {

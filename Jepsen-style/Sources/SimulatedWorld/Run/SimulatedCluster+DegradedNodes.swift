@@ -80,7 +80,8 @@ extension SimulatedCluster {
       return note("\(node.id)", "degraded: disk hangs, cut \(cuts)")
     }
     if cuts.isEmpty || diskRandom.chance(1, in: 2) {
-      let slowest = diskRandom.chance(1, in: 3) ? TimeSpan.seconds(4) : settings.electionMost * 2
+      let slowest =
+        diskRandom.chance(1, in: 3) ? TimeSpan.seconds(4) : settings.maxElectionTimeout * 2
       node.syncDelay = diskRandom.span(from: settings.heartbeat, to: slowest)
     }
     note("\(node.id)", "degraded: syncs +\(node.syncDelay.milliseconds) ms, cut \(cuts)")
@@ -98,7 +99,7 @@ extension SimulatedCluster {
     var acknowledged = 0
     while now < end {
       if try write(probe, end, quorum) { acknowledged += 1 }
-      try run(until: min(end, now + settings.electionMost))
+      try run(until: min(end, now + settings.maxElectionTimeout))
     }
     guard let leader else { return "there is no leader" }
     guard leader === first, leader.process?.view.term == term else { return "the leader changes" }

@@ -125,7 +125,7 @@ extension SimulatedCluster {
         reach(.tornWriteDiscarded)
       }
       if case .changedLevel(let level) = event { try checkLevel(level, at: node) }
-      if case .refusedSnapshot(let position, let reason) = event {
+      if case .rejectedSnapshot(let position, let reason) = event {
         throw SimulationViolation("\(node.id) refuses the snapshot \(position): \(reason)")
       }
     }

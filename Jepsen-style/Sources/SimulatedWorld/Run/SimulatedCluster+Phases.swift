@@ -151,7 +151,7 @@ extension SimulatedCluster {
     try heal(restartRemainingNodes())
     guard try waitForConvergence() else { return }
     // A node that has just started does not vote yet.
-    try run(until: now + settings.electionMost * 2)
+    try run(until: now + settings.maxElectionTimeout * 2)
     guard !isChangingMembers else { return exempt(.membershipIsChanging) }
     if clientRandom.chance(1, in: 3) { return try requireFailoverOnSlowDisks() }
     try MaintenanceChecker(self).run()
@@ -282,7 +282,7 @@ extension SimulatedCluster {
     return convergenceProblem(of: quorum.filter { membership.members[$0.id] != nil })
   }
 
-  var timeout: TimeSpan { settings.electionMost * 10 }
+  var timeout: TimeSpan { settings.maxElectionTimeout * 10 }
   static var attempts: Int { 40 }
   // Extra waiting time in liveness checks, long enough for the kernel to expire a floating IP on
   // its previous holder.
@@ -346,7 +346,7 @@ extension SimulatedCluster {
     node.disk.failsNextSync = false
     node.disk.failsNextWrite = false
     node.stalledUntil = now
-    if node.isUp, node.syncEnd > now + settings.electionMost {
+    if node.isUp, node.syncEnd > now + settings.maxElectionTimeout {
       degradedSyncEnd = max(degradedSyncEnd, node.syncEnd)
       // A vote that queues behind this sync counts as stalled too.
       let abstention = min(node.syncEnd.since(now), .seconds(4))
@@ -383,7 +383,7 @@ extension SimulatedCluster {
   // Restores a connection: sends the frames queued by a stall, and resets the connection at once if
   // it was about to break, or if a delayed frame would go on blocking it.
   private func restore(_ from: Int, _ to: Int) {
-    let isBlocked = network[from, to].lastArrival > now + settings.electionMost * 2
+    let isBlocked = network[from, to].lastArrival > now + settings.maxElectionTimeout * 2
     if isBlocked { network[from, to].lastArrival = now }
     if isBlocked || network[from, to].isBreaking { disconnect(from, to, reset: true) }
     let waiting = network[from, to].waiting
@@ -425,7 +425,7 @@ extension SimulatedCluster {
         let members = quorum.filter { membership?.members[$0.id] != nil }
         if members.contains(where: { $0 === target }) { exempt(.finalReadRepeated) }
         if !members.isEmpty { targets = members }
-        try run(until: now + settings.electionMost)
+        try run(until: now + settings.maxElectionTimeout)
       }
     }
   }

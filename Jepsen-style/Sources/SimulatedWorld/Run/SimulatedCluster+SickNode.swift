@@ -111,7 +111,7 @@ extension SimulatedCluster {
       case .starvation: starve(node)
       case .loss: for (from, to) in paths { network[from, to].lossPercent = loss }
       case .delay:
-        for (from, to) in paths { network[from, to].addedDelay = settings.electionLeast / 4 }
+        for (from, to) in paths { network[from, to].addedDelay = settings.minElectionTimeout / 4 }
       case .largePackets: for (from, to) in paths { network[from, to].dropsProbes = true }
       }
     }
@@ -119,7 +119,7 @@ extension SimulatedCluster {
 
   /// Lets the replica run for a tenth of the time, in pauses that cause no election.
   private func starve(_ node: SimulatedNode) {
-    let period = settings.electionLeast / 3
+    let period = settings.minElectionTimeout / 3
     guard node.isUp else { return }
     (node.pausedUntil, node.unresponsiveSince) = (now + period * 9 / 10, now)
     schedule(.resume(node.nodeIndex), in: period * 9 / 10)

@@ -67,7 +67,7 @@ extension SimulatedCluster {
 
   /// Slows the first disk, all alike or each differently, and returns the longest added delay.
   private func slowDown(_ subset: [SimulatedNode]) -> TimeSpan {
-    let limit = diskRandom.chance(1, in: 2) ? TimeSpan.seconds(2) : settings.electionMost * 2
+    let limit = diskRandom.chance(1, in: 2) ? TimeSpan.seconds(2) : settings.maxElectionTimeout * 2
     let slowest = diskRandom.span(from: settings.heartbeat, to: limit)
     let pattern = diskRandom.below(3)
     for node in subset.prefix(pattern == 0 ? 1 : subset.count) {

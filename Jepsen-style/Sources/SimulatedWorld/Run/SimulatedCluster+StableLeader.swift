@@ -137,7 +137,7 @@ extension SimulatedCluster {
     else { return exempt(.noLeaderAtStartOfCheck) }
     let victim = voters.pick(&diskRandom)
     requestChange(.demote(victim), of: leader)
-    try run(until: now + settings.electionMost * 2)
+    try run(until: now + settings.maxElectionTimeout * 2)
     if membership?.isVoter(victim) == true { reach(.demotionRejected) }
     let isWritten = try succeeds(among: nodes.filter(\.isUp)) {
       (liveNodes, end) throws(SimulationViolation) in

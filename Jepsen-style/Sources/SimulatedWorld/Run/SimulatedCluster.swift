@@ -91,7 +91,7 @@ final class SimulatedCluster {
     network = SimulatedNetwork(parameters, random.split())
     diskRandom = random.split()
     clientRandom = random.split()
-    leases = LeaseExpiryChecker(maxDrift: parameters.driftMost)
+    leases = LeaseExpiryChecker(maxDrift: parameters.maxDrift)
     serviceAddresses = parameters.serviceAddresses
     let all = (1...UInt64(parameters.nodes + parameters.spares)).map { NodeID($0) }
     let ids = Array(all.prefix(parameters.nodes))
@@ -115,7 +115,7 @@ final class SimulatedCluster {
     let tear = TornWriteOptions(
       percent: parameters.tearPercent, tearsWithinSectors: parameters.tearsSectors)
     for (nodeIndex, id) in all.enumerated() {
-      let drift = Int64(random.below(2 * parameters.driftMost + 1)) - Int64(parameters.driftMost)
+      let drift = Int64(random.below(2 * parameters.maxDrift + 1)) - Int64(parameters.maxDrift)
       let clock = NodeClock(
         drift: drift, origin: random.below(1 << 40),
         wallOffset: era.wallOffset + Int64(random.below(1000)))
@@ -147,13 +147,13 @@ final class SimulatedCluster {
     limits.appendsInFlight = parameters.appendsInFlight
     limits.tailBytes = parameters.tailBytes
     limits.bodyBytes = parameters.tailBytes
-    limits.recallBytes = parameters.appendBytes
+    limits.readBackBytes = parameters.appendBytes
     limits.turnBytes = parameters.tailBytes == 0 ? parameters.appendBytes : 1 << 20
     limits.turnBytesBehind = min(limits.turnBytes, 32 << 10)
     do throws(Settings.ValidationError) {
       return try Settings(
-        heartbeat: parameters.heartbeat, electionLeast: parameters.electionLeast,
-        electionMost: parameters.electionMost, limits: limits)
+        heartbeat: parameters.heartbeat, minElectionTimeout: parameters.minElectionTimeout,
+        maxElectionTimeout: parameters.maxElectionTimeout, limits: limits)
     } catch {
       throw SimulationViolation("the swarm's times do not fit together: \(error)")
     }

@@ -75,12 +75,12 @@ public struct SimulationReduction: Hashable, Sendable, Codable {
     for fault in tame {
       switch fault {
       case .delays:
-        parameters.delayLeast = .microseconds(100)
+        parameters.minDelay = .microseconds(100)
         parameters.delayMean = .microseconds(200)
       case .losses: parameters.lossPerMille = 0
       case .copies: parameters.copyPerMille = 0
       case .reordering: parameters.reorders = false
-      case .drift: parameters.driftMost = 0
+      case .drift: parameters.maxDrift = 0
       }
     }
   }

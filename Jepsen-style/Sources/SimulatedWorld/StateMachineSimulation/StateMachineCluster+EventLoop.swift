@@ -62,7 +62,7 @@ extension StateMachineCluster {
       )
     }
     try apply(effects.committed, node, process)
-    for refused in effects.refusedProposals {
+    for refused in effects.rejectedProposals {
       if refused.ticket == Self.markRequestID {
         process.isMarkProposed = false
       } else {
@@ -70,13 +70,13 @@ extension StateMachineCluster {
       }
     }
     process.waiting += effects.readsReady
-    for refused in effects.refusedReads {
+    for refused in effects.rejectedReads {
       complete(Self.operation(refused.ticket), .refused, at: nil)
     }
     serveReads(process)
     for chunk in effects.chunks { process.work.append(.store(chunk)) }
     for send in effects.snapshotSends { process.work.append(.send(send)) }
-    for readRequest in effects.recalls { process.work.append(.readBack(readRequest)) }
+    for readRequest in effects.logReads { process.work.append(.readBack(readRequest)) }
     if !effects.restored.isEmpty { process.storage.submit(.job(.restore(effects.restored))) }
     if let index = effects.compactThrough { process.storage.submit(.job(.compact(index))) }
     if effects.stateWanted { proposeMark(node, process) }

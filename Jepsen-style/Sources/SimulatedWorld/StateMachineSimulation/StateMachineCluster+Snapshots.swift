@@ -135,7 +135,7 @@ extension StateMachineCluster {
       case .store(let chunk): try store(chunk, node, process)
       case .readBack(let readRequest):
         var reader = LogReader(node.disk)
-        enqueue(.recalled(readRequest, reader.entries(at: readRequest.positions)), to: node)
+        enqueue(.readBack(readRequest, reader.entries(at: readRequest.positions)), to: node)
       case .send(let wanted):
         let reader = try SnapshotReader(node.disk, snapshot: wanted.snapshot.position)
         let offset = min(Int(clamping: wanted.offset), reader.size)

@@ -57,12 +57,12 @@ final class StateMachineCluster<Workload: StateMachineWorkload> {
     limits.appendsInFlight = parameters.appendsInFlight
     limits.tailBytes = parameters.tailBytes
     limits.bodyBytes = parameters.tailBytes
-    limits.recallBytes = parameters.appendBytes
+    limits.readBackBytes = parameters.appendBytes
     // Ignoring the error is safe: the generated timeouts are always valid, which `SimulatedCluster`
     // verifies.
     let times = try? Settings(
-      heartbeat: parameters.heartbeat, electionLeast: parameters.electionLeast,
-      electionMost: parameters.electionMost, limits: limits)
+      heartbeat: parameters.heartbeat, minElectionTimeout: parameters.minElectionTimeout,
+      maxElectionTimeout: parameters.maxElectionTimeout, limits: limits)
     settings = times ?? Settings.lan.with(limits)
     // Keep at most two spare log segments, so that runs exercise segment deletion as well as
     // recycling.
@@ -80,7 +80,7 @@ final class StateMachineCluster<Workload: StateMachineWorkload> {
       payload: .genesis(cluster, Membership(voters: members)))
     var made: [StateMachineNode<Machine>] = []
     for nodeIndex in ids.indices {
-      let drift = Int64(random.below(2 * parameters.driftMost + 1)) - Int64(parameters.driftMost)
+      let drift = Int64(random.below(2 * parameters.maxDrift + 1)) - Int64(parameters.maxDrift)
       made.append(
         StateMachineNode(
           nodeIndex,
@@ -127,7 +127,9 @@ final class StateMachineCluster<Workload: StateMachineWorkload> {
         schedule(.connect(node.nodeIndex, peer.nodeIndex), in: .zero)
       }
     }
-    try run(until: now + parameters.clientTimeout + settings.electionMost * 20) { self.isSettled }
+    try run(until: now + parameters.clientTimeout + settings.maxElectionTimeout * 20) {
+      self.isSettled
+    }
     guard isSettled else {
       let reached = nodes.map { "\($0.id) \($0.process?.applied.description ?? "down")" }
       throw SimulationViolation("liveness: after healing no common state: \(reached)")

@@ -72,15 +72,18 @@ public struct ConnectivityTrial: Sendable {
     cluster.links = links
     // In the idle scenario, delay writes for three election timeouts, so that a leader without a
     // quorum steps down before its log can grow.
-    if case .idle = opening { try cluster.run(until: partitionTime + settings.electionMost * 3) }
+    if case .idle = opening {
+      try cluster.run(until: partitionTime + settings.maxElectionTimeout * 3)
+    }
     cluster.isWriting = true
-    try cluster.run(until: partitionTime + settings.electionMost * Self.patience)
+    try cluster.run(until: partitionTime + settings.maxElectionTimeout * Self.patience)
     let (proposed, committed, leadership) = (
       cluster.proposed, cluster.committed, cluster.leadership
     )
-    try cluster.run(until: partitionTime + settings.electionMost * (Self.patience + Self.watch))
+    try cluster.run(
+      until: partitionTime + settings.maxElectionTimeout * (Self.patience + Self.watch))
     guard cluster.leadership == leadership,
-      cluster.leadershipSince <= partitionTime + settings.electionMost * Self.patience
+      cluster.leadershipSince <= partitionTime + settings.maxElectionTimeout * Self.patience
     else {
       throw ModelCheckViolation(
         "leadership still moves: \(cluster.leaderChanges) reigns on \(links)")
@@ -102,7 +105,7 @@ public struct ConnectivityTrial: Sendable {
     }
     let settled = cluster.leadershipSince.since(partitionTime)
     return .settled(
-      timeouts: Double(settled.nanoseconds) / Double(settings.electionMost.nanoseconds),
+      timeouts: Double(settled.nanoseconds) / Double(settings.maxElectionTimeout.nanoseconds),
       elections: cluster.leaderChanges)
   }
 
@@ -138,7 +141,7 @@ public struct ConnectivityTrial: Sendable {
   {
     cluster.links = ConnectivityGraph(none: links.count)
     try cluster.step(leader, .propose([Proposal(ticket: 0, payload: .command([0]))], .zero))
-    try cluster.run(until: cluster.now + settings.electionMost * 3)
+    try cluster.run(until: cluster.now + settings.maxElectionTimeout * 3)
   }
 
   private func hasElectableNode(_ cluster: PartiallyConnectedCluster) -> Bool {

@@ -7,7 +7,7 @@ public struct ConnectivityTrialSummary: Sendable {
   /// The longest time until the last leader change, in units of the maximum election timeout.
   public private(set) var slowest = 0.0
   /// The highest number of leader changes in one trial, including those before the partition.
-  public private(set) var mostElections = 0
+  public private(set) var maxElections = 0
 
   public init() {}
 
@@ -18,7 +18,7 @@ public struct ConnectivityTrialSummary: Sendable {
     case .settled(let timeouts, let elections):
       settled += 1
       slowest = max(slowest, timeouts)
-      mostElections = max(mostElections, elections)
+      maxElections = max(maxElections, elections)
     case .blocked: blocked.append((trial.links, trial.opening))
     case .failed(let violation): failures.append((trial, violation))
     }

@@ -58,7 +58,7 @@ struct PartiallyConnectedCluster {
     nodes = made
     deadlines = made.map(\.core.nextDeadline)
     leading = made.map { _ in nil }
-    schedule(.proposal, after: settings.electionLeast)
+    schedule(.proposal, after: settings.minElectionTimeout)
   }
 
   /// Processes events until `end`, or until `isDone` returns true.
@@ -115,7 +115,7 @@ struct PartiallyConnectedCluster {
       nodes[index].setClock(now)
       applyOutput(try nodes[index].saveLog(), of: index)
     case .proposal:
-      schedule(.proposal, after: settings.electionLeast)
+      schedule(.proposal, after: settings.minElectionTimeout)
       for index in nodes.indices where isWriting && leading[index] != nil {
         proposed += 1
         let requestID = UInt64(proposed)

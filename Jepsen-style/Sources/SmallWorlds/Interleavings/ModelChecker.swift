@@ -20,10 +20,10 @@ public struct ModelChecker {
     public fileprivate(set) var depth = 0
     /// The number of new states at each depth.
     public fileprivate(set) var layers: [Int] = []
-    /// The highest number of entries committed in any execution. `mostReigns` is the highest number
+    /// The highest number of entries committed in any execution. `maxLeaderships` is the highest number
     /// of terms with a leader in any execution.
-    public fileprivate(set) var mostCommitted = 0
-    public fileprivate(set) var mostReigns = 0
+    public fileprivate(set) var maxCommitted = 0
+    public fileprivate(set) var maxLeaderships = 0
     /// Whether the state space was exhausted before the depth limit.
     public fileprivate(set) var isExhausted = false
     /// The violated invariant, if any. `trace` lists the actions that lead to it.
@@ -60,7 +60,7 @@ public struct ModelChecker {
     let settings = Self.settings
     transitions = StateTransitionCache(settings)
     let genesis = ModelClusterBootstrap.genesis(3)
-    let (chosen, elected) = invariants.emptyHistory()
+    let (committed, elected) = invariants.emptyHistory()
     var nodes: [UInt32] = []
     for id in ModelClusterBootstrap.ids(3) {
       var node = ModelNode(
@@ -69,14 +69,14 @@ public struct ModelChecker {
       _ = try? transitions.skipStartupDelay(&node)
       nodes.append(transitions.number(of: node))
     }
-    bootstrapState = ModelClusterState(nodes: nodes, chosen: chosen, elected: elected)
+    bootstrapState = ModelClusterState(nodes: nodes, committed: committed, elected: elected)
   }
 
   // Use few heartbeats per election timeout, because each adds an action to the search.
   private static var settings: Settings {
     (try? Settings(
-      heartbeat: .milliseconds(100), electionLeast: .milliseconds(300),
-      electionMost: .milliseconds(400))) ?? .lan
+      heartbeat: .milliseconds(100), minElectionTimeout: .milliseconds(300),
+      maxElectionTimeout: .milliseconds(400))) ?? .lan
   }
 
   /// Runs the search.
@@ -106,8 +106,8 @@ public struct ModelChecker {
   private mutating func updateReport() {
     report.states = seen.count
     report.machines = transitions.nodes.count
-    report.mostCommitted = invariants.maxCommitted
-    report.mostReigns = invariants.maxLeaderTerms
+    report.maxCommitted = invariants.maxCommitted
+    report.maxLeaderships = invariants.maxLeaderTerms
   }
 
   private mutating func root() throws(ModelCheckViolation) -> FrontierState {

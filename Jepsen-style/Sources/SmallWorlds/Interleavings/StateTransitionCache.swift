@@ -33,7 +33,7 @@ struct StateTransitionCache {
   private var outcomes = PairMemoTable<Transition>()
   private let votePromiseDuration: TimeSpan
 
-  init(_ settings: Settings) { votePromiseDuration = settings.electionLeast }
+  init(_ settings: Settings) { votePromiseDuration = settings.minElectionTimeout }
 
   mutating func number(of node: ModelNode) -> UInt32 {
     let number = nodes.number(of: node)

@@ -140,11 +140,11 @@ extension AddressAssignment {
   func write(to writer: inout ByteWriter) {
     writer.write(number)
     writer.write(node.number)
-    writer.write(life)
-    writer.write(linger.nanoseconds)
+    writer.write(runID)
+    writer.write(releaseDelay.nanoseconds)
     writer.write(since.milliseconds)
     reason.write(downtime: downtime, to: &writer)
-    let flags = UInt8((isRecalled ? 1 : 0) | (retired == nil ? 0 : 2) | (pin == nil ? 0 : 4))
+    let flags = UInt8((isRevoked ? 1 : 0) | (retired == nil ? 0 : 2) | (pin == nil ? 0 : 4))
     writer.write(token == nil ? flags : flags | 8)
     retired?.write(to: &writer)
     pin?.write(to: &writer)
@@ -155,16 +155,16 @@ extension AddressAssignment {
     let number = try reader.readUInt64()
     let node = NodeID(try reader.readUInt64())
     let incarnation = try reader.readUInt64()
-    let linger = try TimeSpan(lingerFrom: &reader)
+    let releaseDelay = try TimeSpan(releaseDelayFrom: &reader)
     let since = LogTime(milliseconds: try reader.readUInt64())
     let (reason, downtime) = try AssignmentReason.readWithDowntime(from: &reader)
     self.init(
-      number: number, node: node, life: incarnation, linger: linger, since: since,
+      number: number, node: node, runID: incarnation, releaseDelay: releaseDelay, since: since,
       reason: reason)
     self.downtime = downtime
     let flags = try reader.readUInt8()
     guard flags <= 15 else { throw .unknown("flag", value: UInt64(flags)) }
-    isRecalled = flags & 1 != 0
+    isRevoked = flags & 1 != 0
     if flags & 2 != 0 { retired = try RetiredSettings(from: &reader) }
     if flags & 4 != 0 { pin = try AddressPin(from: &reader) }
     if flags & 8 != 0 { token = try reader.readUInt64() }
@@ -186,9 +186,9 @@ extension AssignmentReason {
 }
 
 extension TimeSpan {
-  init(lingerFrom reader: inout ByteReader) throws(BinaryDecodingError) {
+  init(releaseDelayFrom reader: inout ByteReader) throws(BinaryDecodingError) {
     self.init(nanoseconds: try reader.readUInt64())
-    guard self <= Limits.serviceLinger else {
+    guard self <= Limits.serviceReleaseDelay else {
       throw .inconsistent("an address assignment has an expiry time above the limit")
     }
   }
@@ -200,7 +200,7 @@ extension ServiceAddressEntry: BinaryCoded {
   public func write(to writer: inout ByteWriter) {
     service.write(to: &writer)
     writer.write(optional: hold) { $1.write(to: &$0) }
-    writer.write(optional: wish) { $0.write($1.number) }
+    writer.write(optional: requestedHolder) { $0.write($1.number) }
     writer.write(isLeaving)
     writer.write(UInt32(past.count))
     for assignment in past {
@@ -228,7 +228,7 @@ extension ServiceAddressEntry: BinaryCoded {
     }
     self.init(service, past: past)
     self.hold = assignment
-    self.wish = requestedNode
+    self.requestedHolder = requestedNode
     self.isLeaving = isLeaving
   }
 }

@@ -113,14 +113,14 @@ public struct AddressAssignment: Hashable, Sendable {
   public var node: NodeID
   /// The random ID that the holder's process chose at startup. A restarted process has a new ID, so
   /// it does not inherit the assignment.
-  public var life: UInt64
+  public var runID: UInt64
   /// How long the holder may keep serving the address after its last renewal request, even if its
   /// process hangs or crashes.
-  public var linger: TimeSpan
+  public var releaseDelay: TimeSpan
   public var since: LogTime
   public var reason: AssignmentReason
   /// Whether the leader has revoked the assignment, so that the node must release the address.
-  public var isRecalled = false
+  public var isRevoked = false
   /// The time from the last evidence that an earlier holder served the address to this assignment.
   /// Nil if the leader had no evidence, and below feature level 5.
   package var downtime: TimeSpan?
@@ -131,13 +131,13 @@ public struct AddressAssignment: Hashable, Sendable {
   package var token: UInt64?
 
   public init(
-    number: UInt64, node: NodeID, life incarnation: UInt64, linger: TimeSpan, since: LogTime,
+    number: UInt64, node: NodeID, runID incarnation: UInt64, releaseDelay: TimeSpan, since: LogTime,
     reason: AssignmentReason
   ) {
     self.number = number
     self.node = node
-    self.life = incarnation
-    self.linger = linger
+    self.runID = incarnation
+    self.releaseDelay = releaseDelay
     self.since = since
     self.reason = reason
   }
@@ -152,7 +152,7 @@ public enum AssignmentReason: String, CaseIterable, Hashable, Sendable {
   /// The holder's service failed its check, or its host could not hold the address.
   case unhealthy
   /// An operator moved the address or drained the previous holder.
-  case asked
+  case requested = "asked"
   /// The address's placement policy prefers the new holder.
   case policy
 
@@ -161,7 +161,7 @@ public enum AssignmentReason: String, CaseIterable, Hashable, Sendable {
     case .free: 1
     case .lost: 2
     case .unhealthy: 3
-    case .asked: 4
+    case .requested: 4
     case .policy: 5
     }
   }
@@ -183,7 +183,7 @@ public struct ServiceAddressEntry: Hashable, Sendable {
   public var service: ServiceAddress
   public var hold: AddressAssignment?
   /// The node to which an operator has requested to move the address.
-  public var wish: NodeID?
+  public var requestedHolder: NodeID?
   /// Whether the address is being removed. The entry is deleted once the address is unassigned.
   public var isLeaving = false
   /// The most recent past assignments, oldest first.

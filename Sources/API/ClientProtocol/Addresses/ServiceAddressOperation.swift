@@ -17,7 +17,7 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   case drain(NodeID, Bool)
   /// Revokes the assignment with this number, so that its node releases the address. Only the
   /// leader proposes this.
-  case recall(IPAddress, UInt64)
+  case revoke(IPAddress, UInt64)
   /// Reassigns the address. `over` is the number of the assignment that has ended, and `next` is
   /// its replacement. The operation has no effect unless `over` matches the address's current
   /// assignment. Only the leader proposes this operation.
@@ -39,19 +39,20 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   /// The new holder of an address. The fields match those of `AddressAssignment`.
   public struct Assignment: Hashable, Sendable {
     public let node: NodeID
-    public let life: UInt64
-    public let linger: TimeSpan
+    public let runID: UInt64
+    public let releaseDelay: TimeSpan
     public let reason: AssignmentReason
     package var downtime: TimeSpan?
     /// The fencing token of the forced pin that `AddressPinChange.adopt` adopts, which later tokens
     /// must exceed. Requires feature level 7.
     package var pinToken: UInt64?
 
-    public init(node: NodeID, life incarnation: UInt64, linger: TimeSpan, reason: AssignmentReason)
-    {
+    public init(
+      node: NodeID, runID incarnation: UInt64, releaseDelay: TimeSpan, reason: AssignmentReason
+    ) {
       self.node = node
-      self.life = incarnation
-      self.linger = linger
+      self.runID = incarnation
+      self.releaseDelay = releaseDelay
       self.reason = reason
     }
   }
@@ -77,7 +78,7 @@ extension ServiceAddressOperation {
     case .define(let service): service.options.needsLevel5
     case .redefine, .confirm, .removeVersion, .pin, .resume: true
     case .pass(_, _, let next): next?.downtime != nil
-    case .remove, .move, .drain, .recall: false
+    case .remove, .move, .drain, .revoke: false
     }
   }
 
@@ -85,7 +86,7 @@ extension ServiceAddressOperation {
     switch self {
     case .define(let service): 1 + service.encodedSize
     case .redefine(let service, _): 10 + service.encodedSize
-    case .remove, .move, .drain, .recall, .pass, .confirm, .removeVersion, .pin, .resume: 64
+    case .remove, .move, .drain, .revoke, .pass, .confirm, .removeVersion, .pin, .resume: 64
     }
   }
 
@@ -126,7 +127,7 @@ extension ServiceAddressOperation {
       writer.write(WireTag.drain)
       writer.write(node.number)
       writer.write(isDrained)
-    case .recall(let address, let number):
+    case .revoke(let address, let number):
       writer.write(WireTag.revoke)
       address.write(to: &writer)
       writer.write(number)
@@ -165,7 +166,7 @@ extension ServiceAddressOperation {
       self = .drain(node, try reader.readBool())
     case WireTag.revoke:
       let address = try IPAddress(from: &reader)
-      self = .recall(address, try reader.readUInt64())
+      self = .revoke(address, try reader.readUInt64())
     case WireTag.reassign:
       let address = try IPAddress(from: &reader)
       let endedAssignment = try reader.readBool() ? try reader.readUInt64() : nil
@@ -180,17 +181,17 @@ extension ServiceAddressOperation {
 extension ServiceAddressOperation.Assignment {
   func write(to writer: inout ByteWriter) {
     writer.write(node.number)
-    writer.write(life)
-    writer.write(linger.nanoseconds)
+    writer.write(runID)
+    writer.write(releaseDelay.nanoseconds)
     reason.write(downtime: downtime, to: &writer)
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let node = NodeID(try reader.readUInt64())
     let incarnation = try reader.readUInt64()
-    let linger = try TimeSpan(lingerFrom: &reader)
+    let releaseDelay = try TimeSpan(releaseDelayFrom: &reader)
     let (reason, downtime) = try AssignmentReason.readWithDowntime(from: &reader)
-    self.init(node: node, life: incarnation, linger: linger, reason: reason)
+    self.init(node: node, runID: incarnation, releaseDelay: releaseDelay, reason: reason)
     self.downtime = downtime
   }
 }

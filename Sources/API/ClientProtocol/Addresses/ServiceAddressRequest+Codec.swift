@@ -13,8 +13,8 @@ extension ServiceAddressRequest {
       writer.write(isPinned)
     case .report(let report):
       writer.write(UInt8(3))
-      writer.write(report.life)
-      writer.write(report.linger.nanoseconds)
+      writer.write(report.runID)
+      writer.write(report.releaseDelay.nanoseconds)
       report.released.write(to: &writer)
       report.health.write(to: &writer)
       writer.write(report.appliedIndex.number)
@@ -37,9 +37,9 @@ extension ServiceAddressRequest {
     switch code {
     case 1: self = .overview
     case 2, 3:
-      let incarnation = try reader.readUInt64()
+      let runID = try reader.readUInt64()
       var report = AddressCandidateReport(
-        life: incarnation, linger: try TimeSpan(lingerFrom: &reader))
+        runID: runID, releaseDelay: try TimeSpan(releaseDelayFrom: &reader))
       report.released = try [UInt64](from: &reader)
       report.health = try SortedMap(from: &reader)
       if code == 2 {
@@ -89,7 +89,7 @@ extension ServiceAddressResponse {
       for candidate in overview.candidates {
         writer.write(candidate.node.number)
         writer.write(candidate.isDrained)
-        writer.write(optional: candidate.heardMillisecondsAgo) { $0.write($1) }
+        writer.write(optional: candidate.reportAgeMilliseconds) { $0.write($1) }
         candidate.health.write(to: &writer)
       }
     case .allowed(let numbers):
@@ -128,7 +128,7 @@ extension ServiceAddressResponse {
         let reportAge = try reader.readBool() ? try reader.readUInt64() : nil
         candidates.append(
           ServiceAddressOverview.Candidate(
-            node: node, isDrained: isDrained, heardMillisecondsAgo: reportAge,
+            node: node, isDrained: isDrained, reportAgeMilliseconds: reportAge,
             health: try SortedMap(from: &reader)))
       }
       self = .overview(ServiceAddressOverview(lines: lines, candidates: candidates))

@@ -78,9 +78,9 @@ extension ServiceHealth.State: ByteCodedEnum { static let codeName = "health" }
 /// several times per lease period.
 public struct AddressCandidateReport: Hashable, Sendable {
   /// A random ID chosen at each process start, so that the leader can detect a restart.
-  public var life: UInt64
+  public var runID: UInt64
   /// How long the node may keep serving an address after its last renewal request.
-  public var linger: TimeSpan
+  public var releaseDelay: TimeSpan
   /// The address assignments that the node has released, by `AddressAssignment.number`.
   public var released: [UInt64] = []
   /// The node's health for each address. The node cannot hold addresses that are not listed.
@@ -94,9 +94,9 @@ public struct AddressCandidateReport: Hashable, Sendable {
   /// The host's pins. Those of unlisted addresses are unknown.
   package var pins = SortedMap<IPAddress, HostPin>()
 
-  public init(life incarnation: UInt64, linger: TimeSpan) {
-    self.life = incarnation
-    self.linger = linger
+  public init(runID: UInt64, releaseDelay: TimeSpan) {
+    self.runID = runID
+    self.releaseDelay = releaseDelay
   }
 }
 
@@ -108,16 +108,16 @@ public struct ServiceAddressOverview: Hashable, Sendable {
     public let isDrained: Bool
     /// Time since the leader last received a report from the node, or nil if there was none in this
     /// term.
-    public let heardMillisecondsAgo: UInt64?
+    public let reportAgeMilliseconds: UInt64?
     public let health: SortedMap<IPAddress, ServiceHealth>
 
     public init(
-      node: NodeID, isDrained: Bool, heardMillisecondsAgo: UInt64?,
+      node: NodeID, isDrained: Bool, reportAgeMilliseconds: UInt64?,
       health: SortedMap<IPAddress, ServiceHealth>
     ) {
       self.node = node
       self.isDrained = isDrained
-      self.heardMillisecondsAgo = heardMillisecondsAgo
+      self.reportAgeMilliseconds = reportAgeMilliseconds
       self.health = health
     }
   }

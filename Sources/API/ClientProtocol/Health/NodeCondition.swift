@@ -37,5 +37,5 @@ extension NodeStatus {
   package var isOutOfSpace: Bool { has(.diskFull) || has(.memoryFull) }
 
   /// Whether the node counts toward a quorum, also during a membership change.
-  package var isVoter: Bool { standing == .voter || standing == .leaving }
+  package var isVoter: Bool { memberStatus == .voter || memberStatus == .leaving }
 }

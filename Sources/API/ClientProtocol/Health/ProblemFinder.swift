@@ -30,7 +30,7 @@ struct ProblemFinder {
     } else if !node.reachable {
       conditions.append(NodeCondition(.nodeUnreachable, "is unreachable"))
     }
-    if node.standing == .stranger {
+    if node.memberStatus == .nonMember {
       let message = "is not a member (it was removed, or has not been added)"
       conditions.append(NodeCondition(.notMember, message))
     }

@@ -54,7 +54,7 @@ package struct StopCheck: Sendable {
   ///   - commit: An earlier commit index. Under load, no follower has applied the latest.
   package func pendingRecovery(of only: NodeID? = nil, through commit: LogIndex) -> String? {
     guard status.leader != nil else { return leadershipObstacle }
-    for node in status.nodes where only.map({ $0 == node.id }) ?? (node.standing == .voter) {
+    for node in status.nodes where only.map({ $0 == node.id }) ?? (node.memberStatus == .voter) {
       guard node.reachable else { return "node \(node.id.number) is unreachable" }
       if let closed = node.condition(.clientsClosed) {
         return "node \(node.id.number) \(closed.message)"

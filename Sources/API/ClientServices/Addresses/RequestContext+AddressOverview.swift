@@ -9,8 +9,9 @@ extension RequestContext {
       guard let caller = self.caller, self.services.authenticator?.isRoot(caller) != true else {
         return completion(.success(overview))
       }
-      self.submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
-        guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
+      self.submitStep(.examine(.usersAndRoles, .linearizable), completion) {
+        reply throws(ClientError) in
+        guard case .found(.auth(let view)) = reply else { throw .unexpectedReply }
         guard view.isEnabled, !view.isWhole else { return completion(.success(overview)) }
         // A partial view has only the caller's own roles.
         let readable = view.roles.flatMap(\.permissions).filter(\.access.reads).map(\.range)

@@ -45,7 +45,7 @@ struct AuditedAction {
       detail =
         "size \(quota.size?.description ?? "none"), keys \(quota.keys?.description ?? "none")"
     }
-    if case .rights(let changes) = operation {
+    if case .auth(let changes) = operation {
       action = changes.map(\.auditAction).joined(separator: ", ")
       for change in changes { collectPermission(of: change) }
     }

@@ -33,12 +33,12 @@ extension RequestContext {
     // Compute the idempotency fingerprint from the `.enable` change alone. The first attempt may
     // also create the root user, whereas a retry finds that user and omits the step. Both commands
     // must have the same fingerprint.
-    options.fingerprint = .rights([.enable])
+    options.fingerprint = .auth([.enable])
     submitStep(.examine(.auth(user: root), .linearizable), completion) {
       reply throws(ClientError) in
-      guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
+      guard case .found(.auth(let view)) = reply else { throw .unexpectedReply }
       guard rootPassword != nil, !view.users.contains(where: { $0.name == root }) else {
-        return self.write(.rights([.enable]), options, completion)
+        return self.write(.auth([.enable]), options, completion)
       }
       self.writeAuthChanges(withPassword: rootPassword, options, completion) {
         [.addUser(root, password: $0), .grant(role: root, to: root), .enable]
@@ -54,10 +54,10 @@ extension RequestContext {
     var options = options
     // Leave the password out of the fingerprint: its salted hash differs on each retry, and the
     // plaintext must not be stored.
-    options.fingerprint = options.fingerprint ?? .rights(changes(nil))
-    guard let password else { return write(.rights(changes(nil)), options, completion) }
+    options.fingerprint = options.fingerprint ?? .auth(changes(nil))
+    guard let password else { return write(.auth(changes(nil)), options, completion) }
     // Validate sizes before the expensive password hashing.
-    do throws(ClientError) { try Command.Operation.rights(changes(nil)).checkSizes() } catch {
+    do throws(ClientError) { try Command.Operation.auth(changes(nil)).checkSizes() } catch {
       return completion(.failure(error))
     }
     guard let authenticator = services.authenticator else {
@@ -67,7 +67,7 @@ extension RequestContext {
     authenticator.hash(password, isStillNeeded: isStillNeeded) { result in
       guard !self.isEnded else { return }
       switch result {
-      case .success(let record): self.write(.rights(changes(record)), options, completion)
+      case .success(let record): self.write(.auth(changes(record)), options, completion)
       case .failure(let error): completion(.failure(error))
       }
     }

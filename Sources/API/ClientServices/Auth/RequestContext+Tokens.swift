@@ -9,8 +9,8 @@ extension RequestContext {
   /// a new version. No extra role or new command type is needed, and every release already compares
   /// the version in its permission checks.
   package func revokeTokens(_ completion: @escaping (Result<Void, ClientError>) -> Void) {
-    submitStep(.examine(.rights, .linearizable), completion) { reply throws(ClientError) in
-      guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
+    submitStep(.examine(.usersAndRoles, .linearizable), completion) { reply throws(ClientError) in
+      guard case .found(.auth(let view)) = reply else { throw .unexpectedReply }
       guard view.isWhole else { throw ClientError(.forbidden(.everything)) }
       let names = view.users.filter { $0.password > 0 }.map(\.name)
       // Revoke the caller's own tokens last. Otherwise the caller would lose access before the
@@ -34,12 +34,12 @@ extension RequestContext {
     let batch = users.prefix(Limits.tokensRevokedAtOnce).compactMap { user in
       authenticator.password(of: user).map { AuthChange.setPassword(user, $0.record) }
     }
-    write(.rights(batch)) { result in
+    write(.auth(batch)) { result in
       if case .failure(let error) = result { return completion(.failure(error)) }
       // Auth changes have no compare-and-swap, so this write may have overwritten a concurrent
       // password change. Reread the change counter to detect that.
       self.submit(.examine(.auth(), .linearizable), as: .cluster) { reply in
-        guard case .found(.rights(let view)) = reply.body else {
+        guard case .found(.auth(let view)) = reply.body else {
           return completion(.failure(.revocationUnconfirmed(reply.body.failure)))
         }
         guard view.changes == changes + 1 else { return completion(.failure(.concurrentChange)) }

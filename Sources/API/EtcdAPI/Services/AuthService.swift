@@ -40,7 +40,7 @@ enum AuthService {
     Void
   {
     { context, message, completion throws(GRPCStatus) in
-      let operation = Command.Operation.rights(try changes(try AuthRequest(message)))
+      let operation = Command.Operation.auth(try changes(try AuthRequest(message)))
       context.request.write(operation, WriteOptions(), context.acknowledge(completion))
     }
   }
@@ -78,7 +78,7 @@ enum AuthService {
   static func users(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    context.readPermissions(.rights, completion) { view, writer throws(GRPCStatus) in
+    context.readPermissions(.usersAndRoles, completion) { view, writer throws(GRPCStatus) in
       for user in view.users { writer.writeElement(2, Array(user.name.utf8)[...]) }
     }
   }
@@ -100,7 +100,7 @@ enum AuthService {
   static func roles(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    context.readPermissions(.rights, completion) { view, writer throws(GRPCStatus) in
+    context.readPermissions(.usersAndRoles, completion) { view, writer throws(GRPCStatus) in
       for role in view.roles { writer.writeElement(2, Array(role.name.utf8)[...]) }
     }
   }
@@ -131,7 +131,7 @@ extension EtcdCallContext {
     _ write: @escaping (AuthView, inout ProtobufWriter) throws(GRPCStatus) -> Void
   ) {
     submit(.examine(query, .linearizable)) { reply in
-      guard case .found(.rights(let view)) = reply.body else {
+      guard case .found(.auth(let view)) = reply.body else {
         return completion(.failure(reply.body.status))
       }
       var writer = ProtobufWriter()

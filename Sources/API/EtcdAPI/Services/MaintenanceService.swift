@@ -31,7 +31,7 @@ enum MaintenanceService {
     writer.write(7, status.appliedIndex.number)
     for error in errors(of: status, leader: context.node.leader) { writer.write(8, error) }
     writer.write(9, bytes)
-    writer.write(10, status.standing == .learner || status.standing == .joining)
+    writer.write(10, status.memberStatus == .learner || status.memberStatus == .joining)
     writer.write(11, Limits.clusterVersion)
     writer.write(12, memory.limit)
     // Field 13 is `downgradeInfo`. It is always empty, because etcd's downgrade API is not
@@ -48,7 +48,9 @@ enum MaintenanceService {
     errors += [.diskFull, .diskHung, .filesLost].compactMap(status.condition).map {
       "this node \($0.message)"
     }
-    if status.standing == .stranger { errors.append("this node is not a member of the cluster") }
+    if status.memberStatus == .nonMember {
+      errors.append("this node is not a member of the cluster")
+    }
     return errors
   }
 

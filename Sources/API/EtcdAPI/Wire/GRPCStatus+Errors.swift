@@ -105,8 +105,7 @@ extension GRPCStatus {
   /// which implies nothing about the outcome.
   init(_ error: ClientError) {
     // etcd has a specific message for each auth error, and clients compare the full text.
-    if let authError = AuthChangeError.allCases.first(where: { ClientError(.rights($0)) == error })
-    {
+    if let authError = AuthChangeError.allCases.first(where: { ClientError(.auth($0)) == error }) {
       self = GRPCStatus(authError)
       return
     }
@@ -147,15 +146,15 @@ extension GRPCStatus {
     switch rejection {
     case .duplicateKey: self = .duplicateKey
     case .tooManyLeases: self = GRPCStatus(.resourceExhausted, ClientError(rejection).message)
-    case .answerTooLong: self = .previousTooLarge
-    case .compacted, .futureRevision, .sessionExpired, .staleSequence, .answerForgotten,
+    case .responseTooLong: self = .previousTooLarge
+    case .compacted, .futureRevision, .sessionExpired, .staleSequence, .responseForgotten,
       .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
       .serviceNotFound, .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn,
       .signInAgain, .forbidden, .servicePinned, .serviceUnsettled, .comparesTooMuch, .quotaExceeded,
       .tooManyQuotas:
       self.init(ClientError(rejection))
-    case .rights(let error): self.init(error)
+    case .auth(let error): self.init(error)
     case .malformed:
       self = .init(
         .unimplemented,
@@ -177,7 +176,7 @@ extension GRPCStatus {
     case .rootLacksRole: self = .etcd(.failedPrecondition, "root user does not have root role")
     case .rootIsNeeded, .emptyRange: self = .etcd(.invalidArgument, "invalid auth management")
     case .rootLacksPassword, .tooMany, .badName:
-      self = GRPCStatus(.invalidArgument, ClientError(.rights(error)).message)
+      self = GRPCStatus(.invalidArgument, ClientError(.auth(error)).message)
     }
   }
 }

@@ -188,7 +188,7 @@ extension ClientConnection {
         let chunkRequest = try chunkRequest(request)
         server.services.audit?.record(
           AuditEvent(user: request.caller?.name, action: "download a snapshot", outcome: "started"))
-        return .respond(.stream(SnapshotDownload(chunkRequest, for: request, from: server)))
+        return .respond(.stream(SnapshotFileStream(chunkRequest, for: request, from: server)))
       }
     } catch {
       return .respond(.rejection(HTTPRejection(error)))

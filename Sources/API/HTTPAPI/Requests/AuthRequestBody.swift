@@ -28,7 +28,7 @@ struct AuthRequestBody {
         if field == .roles {
           try scanner.beginArray()
           while try scanner.nextElement() {
-            guard roles.count < Limits.listedRoles else { throw ClientError(.rights(.tooMany)) }
+            guard roles.count < Limits.listedRoles else { throw ClientError(.auth(.tooMany)) }
             roles.append(try scanner.readString())
           }
           values[field] = []

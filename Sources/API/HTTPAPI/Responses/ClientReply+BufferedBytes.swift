@@ -33,7 +33,7 @@ extension CommandResult {
     case .put(let previous): KeyValue.overhead + (previous?.bufferedBytes ?? 0)
     case .deleted(_, let previous): previous.reduce(KeyValue.overhead) { $0 + $1.bufferedBytes }
     case .transaction(let transaction): transaction.bufferedBytes
-    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .rightsChanged,
+    case .compacted, .session, .refused, .added, .settled, .serviceChanged, .authChanged,
       .quotaChanged:
       KeyValue.overhead
     case .renewed(let ttls): KeyValue.overhead + 8 * ttls.count

@@ -11,7 +11,7 @@ extension JSONWriter {
     member("client", node.clientAddress)
     member("peer", node.peerAddress)
     member("role", node.role.rawValue)
-    member("standing", node.standing.rawValue)
+    member("standing", node.memberStatus.rawValue)
     member("term", node.term.number)
     member("last_index", node.lastIndex.number)
     member("commit_index", node.commitIndex.number)

@@ -36,7 +36,7 @@ enum AuthRoutes {
         }
       },
       Route(.post, "/v1/auth/disable", "disables authentication") {
-        _, _ throws(ClientError) in .write(.rights([.disable]), .permissionsChanged)
+        _, _ throws(ClientError) in .write(.auth([.disable]), .permissionsChanged)
       },
       Route(
         .post, "/v1/auth/revoke-tokens",
@@ -72,7 +72,7 @@ enum AuthRoutes {
 
   private static let users = [
     Route(.get, "/v1/users", "lists users and their roles; non-root users see only themselves") {
-      _, _ throws(ClientError) in .submit(.examine(.rights, .linearizable), .users)
+      _, _ throws(ClientError) in .submit(.examine(.usersAndRoles, .linearizable), .users)
     },
     Route(
       .post, "/v1/users",
@@ -85,14 +85,14 @@ enum AuthRoutes {
       let body = try AuthRequestBody(
         request.body, allowing: [.name, .password, .roles], like: #"{"name":"ann","password":"…"}"#)
       let user = try body.text(.name)
-      guard body.roles.allSatisfy(AuthChange.isName) else { throw ClientError(.rights(.badName)) }
+      guard body.roles.allSatisfy(AuthChange.isName) else { throw ClientError(.auth(.badName)) }
       return try request.serve(limits, as: .permissionsChanged) {
         $0.addUser(user, password: body[.password], roles: body.roles, request.writeOptions, $1)
       }
     },
     Route(.delete, "/v1/users/{name}", "deletes the user and cancels their watches") {
       request, _ throws(ClientError) in
-      .write(.rights([.removeUser(request.name)]), .permissionsChanged)
+      .write(.auth([.removeUser(request.name)]), .permissionsChanged)
     },
     Route(
       .post, "/v1/users/{name}/password",
@@ -107,27 +107,27 @@ enum AuthRoutes {
     },
     Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}` grants the role"#) {
       request, _ throws(ClientError) in
-      .write(.rights([try .grant(role: request.role(), to: request.name)]), .permissionsChanged)
+      .write(.auth([try .grant(role: request.role(), to: request.name)]), .permissionsChanged)
     },
     Route(.post, "/v1/users/{name}/revoke", #"`{"role":"web"}` revokes the role"#) {
       request, _ throws(ClientError) in
-      .write(.rights([try .revoke(role: request.role(), from: request.name)]), .permissionsChanged)
+      .write(.auth([try .revoke(role: request.role(), from: request.name)]), .permissionsChanged)
     },
   ]
 
   private static let roles = [
     Route(.get, "/v1/roles", "lists roles and their permissions; non-root users see only their own")
     {
-      _, _ throws(ClientError) in .submit(.examine(.rights, .linearizable), .roles)
+      _, _ throws(ClientError) in .submit(.examine(.usersAndRoles, .linearizable), .roles)
     },
     Route(.post, "/v1/roles", #"`{"name":"web"}` creates a role without permissions"#) {
       request, _ throws(ClientError) in
       let body = try AuthRequestBody(request.body, allowing: [.name], like: #"{"name":"web"}"#)
-      return .write(.rights([try .addRole(body.text(.name))]), .permissionsChanged)
+      return .write(.auth([try .addRole(body.text(.name))]), .permissionsChanged)
     },
     Route(.delete, "/v1/roles/{name}", "deletes the role and revokes it from all users") {
       request, _ throws(ClientError) in
-      .write(.rights([.removeRole(request.name)]), .permissionsChanged)
+      .write(.auth([.removeRole(request.name)]), .permissionsChanged)
     },
     Route(
       .post, "/v1/roles/{name}/permit",
@@ -141,7 +141,7 @@ enum AuthRoutes {
         like: #"{"prefix":"web/","access":"read"}"#)
       request.hasEmptyBound = body.hasEmptyBound
       let permission = Permission(try body.access(), on: try body.range())
-      return .write(.rights([.permit(role: request.name, permission)]), .permissionsChanged)
+      return .write(.auth([.permit(role: request.name, permission)]), .permissionsChanged)
     },
     Route(
       .post, "/v1/roles/{name}/forbid",
@@ -149,7 +149,7 @@ enum AuthRoutes {
     ) { request, _ throws(ClientError) in
       let body = try AuthRequestBody(
         request.body, allowing: [.key, .prefix, .start, .end, .all], like: #"{"prefix":"web/"}"#)
-      return .write(.rights([try .forbid(role: request.name, body.range())]), .permissionsChanged)
+      return .write(.auth([try .forbid(role: request.name, body.range())]), .permissionsChanged)
     },
   ]
 }
@@ -166,7 +166,7 @@ extension Request {
 extension ReplyRenderer {
   fileprivate static let permissionsChanged = ReplyRenderer(.other) {
     reply, response throws(ClientError) in
-    guard case .rightsChanged = try reply.result().outcome else { throw .unexpectedReply }
+    guard case .authChanged = try reply.result().outcome else { throw .unexpectedReply }
     response.json.beginObject()
     response.json.member("done", true)
     response.json.endObject()
@@ -176,7 +176,7 @@ extension ReplyRenderer {
     _ write: @escaping @Sendable (inout Response, AuthView) -> Void
   ) -> ReplyRenderer {
     ReplyRenderer(.other) { reply, response throws(ClientError) in
-      guard case .found(.rights(let view)) = reply else { throw .unexpectedReply }
+      guard case .found(.auth(let view)) = reply else { throw .unexpectedReply }
       write(&response, view)
     }
   }

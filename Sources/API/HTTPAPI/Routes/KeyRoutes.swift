@@ -227,7 +227,7 @@ extension Response {
       case .transaction?, nil: throw .unexpectedReply
       }
     case .compacted, .session, .refused, .lease, .renewed, .added, .settled, .serviceChanged,
-      .rightsChanged, .quotaChanged:
+      .authChanged, .quotaChanged:
       throw .unexpectedReply
     }
   }

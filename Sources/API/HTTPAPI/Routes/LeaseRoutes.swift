@@ -150,7 +150,7 @@ extension ReplyRenderer {
     switch queryResult {
     case .lease(let lease, let more): response.json.write(lease, moreKeys: more)
     case .operation(let status): response.json.write(status)
-    case .keys, .moment, .rights: throw .unexpectedReply
+    case .keys, .moment, .auth: throw .unexpectedReply
     case .leases(let leases, let more):
       response.json.beginObject()
       response.json.member("more", more)

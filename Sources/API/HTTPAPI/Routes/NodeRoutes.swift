@@ -159,7 +159,7 @@ extension NodeHealth {
   fileprivate func checks(named name: String) -> [Check] {
     let names: [String]
     switch name {
-    case "non_learner": return [Check(name: name, isPassed: status.standing == .voter)]
+    case "non_learner": return [Check(name: name, isPassed: status.memberStatus == .voter)]
     case "data_corruption": names = ["state"]
     case "serializable_read": names = isReplayingLog ? ["caught_up", "state"] : ["state"]
     case "linearizable_read": names = ["leader", "caught_up", "state"]

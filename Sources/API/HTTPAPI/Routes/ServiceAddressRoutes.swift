@@ -147,7 +147,7 @@ extension JSONWriter {
       beginObject()
       member("node", candidate.node.number)
       member("drained", candidate.isDrained)
-      member("heard_ms_ago", orNull: candidate.heardMillisecondsAgo)
+      member("heard_ms_ago", orNull: candidate.reportAgeMilliseconds)
       name("health")
       beginArray()
       for (address, health) in candidate.health {
@@ -173,7 +173,8 @@ extension JSONWriter {
     member("holder", orNull: entry.hold?.node.number)
     member("since_ms", orNull: entry.hold?.since.milliseconds)
     member("reason", orNull: entry.hold?.reason.rawValue)
-    member("moving", entry.isLeaving || entry.wish != nil || entry.hold?.isRecalled == true)
+    member(
+      "moving", entry.isLeaving || entry.requestedHolder != nil || entry.hold?.isRevoked == true)
     if let pin = status.pin { member("pin", pin.rawValue) }
     member("may_fail", status.mayFail)
     write(status.condition)

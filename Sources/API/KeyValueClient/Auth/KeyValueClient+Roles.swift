@@ -45,7 +45,7 @@ extension KeyValueClient {
     try await read(HTTPRequest(.get, "/v1/roles"), JSONReplyParser.roles)
   }
 
-  private static func path(role: String) -> String { RequestTarget("/v1/roles", name: role).text }
+  private static func path(role: String) -> String { URLBuilder("/v1/roles", name: role).text }
 }
 
 extension Permission.Access {

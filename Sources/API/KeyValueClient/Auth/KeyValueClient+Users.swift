@@ -54,7 +54,7 @@ extension KeyValueClient {
     try await read(HTTPRequest(.get, "/v1/users"), JSONReplyParser.users)
   }
 
-  private static func path(user: String) -> String { RequestTarget("/v1/users", name: user).text }
+  private static func path(user: String) -> String { URLBuilder("/v1/users", name: user).text }
 }
 
 /// A user of the cluster.

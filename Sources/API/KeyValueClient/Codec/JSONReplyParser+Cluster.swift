@@ -92,7 +92,7 @@ extension JSONReplyParser {
       // An unrecognized role from a newer server maps to `.unknown`.
       case "role": node.role = NodeStatus.Role(rawValue: try scanner.readString()) ?? .unknown
       case "standing":
-        node.standing = MemberStatus(rawValue: try scanner.readString()) ?? .learner
+        node.memberStatus = MemberStatus(rawValue: try scanner.readString()) ?? .learner
       case "term": node.term = Term(try scanner.readUInt64())
       case "last_index": node.lastIndex = LogIndex(try scanner.readUInt64())
       case "commit_index": node.commitIndex = LogIndex(try scanner.readUInt64())

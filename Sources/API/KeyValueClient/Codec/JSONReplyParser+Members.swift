@@ -50,7 +50,7 @@ extension JSONReplyParser {
       return true
     }
     return MembershipResponse.Member(
-      id: NodeID(try required(id, "id")), standing: status, peerAddress: peer,
+      id: NodeID(try required(id, "id")), memberStatus: status, peerAddress: peer,
       clientAddress: client, disk: try required(disk, "disk"), lag: lag, replaces: replaces)
   }
 

@@ -68,7 +68,7 @@ extension JSONReplyParser {
       return true
     }
     var entry = VIPClaimHistory.Entry(
-      term: term, claim: VIPClaim(node: node, tier: tier, linger: .zero), claimedAt: claimed,
+      term: term, claim: VIPClaim(node: node, tier: tier, releaseDelay: .zero), claimedAt: claimed,
       heldAt: held, releasedAt: released)
     entry.downtime = downtime
     return entry

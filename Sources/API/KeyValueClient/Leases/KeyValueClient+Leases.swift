@@ -40,7 +40,7 @@ extension KeyValueClient {
     var keys: [Bytes] = []
     do throws(ClientError) {
       while true {
-        var target = RequestTarget("/v1/leases/\(id.number)")
+        var target = URLBuilder("/v1/leases/\(id.number)")
         if let last = keys.last { target.add("after", bytes: last) }
         let (lease, more) = try await perform(HTTPRequest(.get, target.text), .read) {
           reply throws(ReplyDecodingError) in
@@ -76,7 +76,7 @@ extension KeyValueClient {
   public func leases() async throws(ClientError) -> [LeaseView] {
     var all: [LeaseView] = []
     while true {
-      var target = RequestTarget("/v1/leases")
+      var target = URLBuilder("/v1/leases")
       if let last = all.last { target.add("after", last.id.number) }
       let page = try await perform(HTTPRequest(.get, target.text), .read) {
         reply throws(ReplyDecodingError) in

@@ -146,7 +146,7 @@ extension HTTPRequest {
     if options.slots != 1 { writer.member("slots", UInt64(clamping: options.slots)) }
     if !options.value.isEmpty { writer.member("value", data: options.value) }
     writer.endObject()
-    let target = RequestTarget("/v1/locks", key: name)
+    let target = URLBuilder("/v1/locks", key: name)
     var request = HTTPRequest(.post, target.text, body: writer.bytes[...])
     request.takesTimeout = false
     request.wait = wait

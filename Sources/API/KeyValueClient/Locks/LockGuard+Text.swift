@@ -4,7 +4,7 @@ internal import RaftTypes
 
 extension LockGuard {
   /// The value of the `If-Lock` header: `name@token`, with the name percent-encoded.
-  public var headerText: String { "\(RequestTarget.percentEncoded(name))@\(token.number)" }
+  public var headerText: String { "\(URLBuilder.percentEncoded(name))@\(token.number)" }
 
   /// Returns nil if `text` is not a valid `If-Lock` header value.
   public init?(headerText text: String) {

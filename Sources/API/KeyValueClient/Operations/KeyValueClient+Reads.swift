@@ -8,7 +8,7 @@ extension KeyValueClient {
   public func get(
     _ key: Bytes, revision: Revision? = nil, consistency: Consistency = .linearizable
   ) async throws(ClientError) -> KeyValue? {
-    var target = RequestTarget("/v1/kv", key: key)
+    var target = URLBuilder("/v1/kv", key: key)
     if let revision { target.add("revision", revision.number) }
     target.add(consistency)
     do {
@@ -45,7 +45,7 @@ extension KeyValueClient {
   func page(
     _ query: RangeQuery, from cursor: Bytes?, _ consistency: Consistency
   ) async throws(ClientError) -> RangePage {
-    var target = RequestTarget("/v1/kv")
+    var target = URLBuilder("/v1/kv")
     if let cursor {
       target.add(query.range)
       target.add("cursor", bytes: cursor)

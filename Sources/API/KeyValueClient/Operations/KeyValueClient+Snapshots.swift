@@ -26,7 +26,7 @@ extension KeyValueClient {
     _ position: LogPosition?, from offset: UInt64 = 0, at endpoint: Endpoint,
     _ consume: (SnapshotPart) async throws -> Void
   ) async throws {
-    var target = RequestTarget("/v1/snapshot")
+    var target = URLBuilder("/v1/snapshot")
     if let position {
       target.add("term", position.term.number)
       target.add("index", position.index.number)

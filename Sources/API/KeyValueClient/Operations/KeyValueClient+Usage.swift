@@ -55,7 +55,7 @@ extension KeyValueClient {
   }
 
   private static func target(_ route: String, _ prefix: Bytes) -> String {
-    "/v1/\(route)?prefix=" + RequestTarget.percentEncoded(prefix)
+    "/v1/\(route)?prefix=" + URLBuilder.percentEncoded(prefix)
   }
 }
 

@@ -62,11 +62,11 @@ extension KeyValueClient {
     _ range: KeyRange, all: Bool = false, holding lock: LockGuard? = nil,
     ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) -> DeleteResponse {
-    var target: RequestTarget
+    var target: URLBuilder
     if range.end == .single {
-      target = RequestTarget("/v1/kv", key: range.start)
+      target = URLBuilder("/v1/kv", key: range.start)
     } else {
-      target = RequestTarget("/v1/kv")
+      target = URLBuilder("/v1/kv")
       target.add(range.forDeletion)
     }
     let request = HTTPRequest(.delete, target.text).holding(lock)
@@ -90,7 +90,7 @@ extension KeyValueClient {
     writer.name("by")
     writer.value(Int(amount))
     writer.endObject()
-    let target = RequestTarget("/v1/kv", key: key.storedBytes).text + "/add"
+    let target = URLBuilder("/v1/kv", key: key.storedBytes).text + "/add"
     let request = HTTPRequest(.post, target, body: writer.bytes[...]).holding(lock)
     return try await perform(request, .deduplicatedWrite(ifUnknown: ifUnknown)) {
       reply throws(ReplyDecodingError) in
@@ -115,7 +115,7 @@ extension HTTPRequest {
     _ key: Bytes, _ value: Bytes, if condition: PutCondition? = nil, lease: LeaseID? = nil,
     timeToLive: Duration? = nil, wantsPrevious: Bool = false
   ) -> HTTPRequest {
-    var target = RequestTarget("/v1/kv", key: key)
+    var target = URLBuilder("/v1/kv", key: key)
     if let lease { target.add("lease", lease.number) }
     if let timeToLive { target.add("ttl", "\(timeToLive.milliseconds)ms") }
     if wantsPrevious { target.add("prev", "true") }
@@ -131,6 +131,6 @@ extension HTTPRequest {
 
   /// Builds the HTTP request for a linearizable read of one key.
   package static func get(_ key: Bytes) -> HTTPRequest {
-    HTTPRequest(.get, RequestTarget("/v1/kv", key: key).text)
+    HTTPRequest(.get, URLBuilder("/v1/kv", key: key).text)
   }
 }

@@ -6,7 +6,7 @@ public struct MembershipResponse: Hashable, Sendable {
   /// A cluster member with its addresses and replication state.
   public struct Member: Hashable, Sendable {
     public let id: NodeID
-    public let standing: MemberStatus
+    public let memberStatus: MemberStatus
     /// The `host:port` at which other members reach this member.
     public let peerAddress: String
     public let clientAddress: String

@@ -1,24 +1,24 @@
 internal import Determinism
 
-/// Exponential backoff between retries, from `first` up to the cap `most`. Each delay is jittered
+/// Exponential backoff between retries, from `first` up to the cap `maximum`. Each delay is jittered
 /// between 50 and 100 percent so that clients that failed together do not retry together.
 public struct Backoff: Hashable, Sendable {
   public var first: Duration
-  public var most: Duration
+  public var maximum: Duration
 
   /// With the defaults, the delay reaches its maximum in five attempts. A client therefore retries
   /// only a few times during a half-second leader election, and tries again within a quarter of a
   /// second after the election ends.
-  public init(first: Duration = .milliseconds(10), most: Duration = .milliseconds(250)) {
+  public init(first: Duration = .milliseconds(10), maximum: Duration = .milliseconds(250)) {
     self.first = first
-    self.most = most
+    self.maximum = maximum
   }
 
   /// Returns the jittered delay before retry number `attempt`, counted from 1. The delay is at
   /// least `floor`, which is the server's `Retry-After` value.
   func wait(before attempt: Int, floor: Duration?, _ random: inout SeededRandom) -> Duration {
     let doublings = min(max(attempt - 1, 0), 20)
-    let full = min(first * (1 << doublings), most)
+    let full = min(first * (1 << doublings), maximum)
     let nanoseconds = UInt64(clamping: full.nanoseconds)
     let half = nanoseconds / 2
     let jittered = half + random.below(nanoseconds - half + 1)

@@ -26,7 +26,7 @@ extension KeyValueClient {
     _ definition: ServiceAddressDefinition, ifVersion version: String?,
     ifUnknown: UnknownOutcomePolicy = .fail
   ) async throws(ClientError) {
-    var target = RequestTarget("/v1/addresses")
+    var target = URLBuilder("/v1/addresses")
     if let version { target.add("if_version", bytes: Array(version.utf8)[...]) }
     try await send(
       HTTPRequest(.post, target.text, body: Array(definition.json().utf8)[...]),
@@ -87,7 +87,7 @@ extension KeyValueClient {
   package func removeServiceAddress(unchanged entry: ServiceAddressList.Address)
     async throws(ClientError) -> Bool
   {
-    var target = RequestTarget("/v1/addresses", name: entry.address)
+    var target = URLBuilder("/v1/addresses", name: entry.address)
     target.add("if_version", bytes: Array((entry.version ?? "").utf8)[...])
     do { try await send(HTTPRequest(.delete, target.text), ifUnknown: .fail) } catch {
       guard error.code == .compareFailed else { throw error }
@@ -180,7 +180,7 @@ extension KeyValueClient {
   }
 
   private static func path(address: String) -> String {
-    RequestTarget("/v1/addresses", name: address).text
+    URLBuilder("/v1/addresses", name: address).text
   }
 }
 

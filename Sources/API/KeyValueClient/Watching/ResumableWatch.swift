@@ -54,7 +54,7 @@ struct ResumableWatch: Sendable {
 
   private mutating func connected() async throws(RequestAttemptError) -> HTTPLineStream {
     if let stream { return stream }
-    var target = RequestTarget("/v1/watch")
+    var target = URLBuilder("/v1/watch")
     if query.range.end == .single {
       target.add("key", bytes: query.range.start)
     } else {

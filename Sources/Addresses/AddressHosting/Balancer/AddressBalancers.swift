@@ -52,7 +52,7 @@ struct AddressBalancers: Sendable {
     }
     let role = BackendPool.Role(
       isHolder: assignment != nil, source: guarded?.source,
-      isHostSound: guarded?.readiness(at: now).status == .isTrue
+      isHostHealthy: guarded?.readiness(at: now).status == .isTrue
         && guarded?.traffic(at: now).status == .isTrue)
     for index in pools.indices {
       pools[index].configure(configs[index], as: role, &context)

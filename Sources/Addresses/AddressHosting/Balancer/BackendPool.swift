@@ -13,7 +13,7 @@ struct BackendPool: Sendable {
     /// Nil if the service address is the source.
     var source: IPAddress?
     /// Whether vipguard sees nothing that would block the address on this host.
-    var isHostSound = false
+    var isHostHealthy = false
   }
 
   private struct Member: Sendable {
@@ -65,7 +65,7 @@ struct BackendPool: Sendable {
       holderVerdicts = members.map(\.status).filter { $0.verdict == .noReturnPath }
       holderVerdictsExpiry = context.now + Limits.verdictMemory
     }
-    if newRole.isHostSound, !role.isHostSound {
+    if newRole.isHostHealthy, !role.isHostHealthy {
       // These failures may have been the host's own, so the checks start again.
       for index in members.indices where members[index].monitor?.verdict == .noReturnPath {
         members[index].monitor?.cancel(&context)
@@ -206,7 +206,7 @@ struct BackendPool: Sendable {
       role.source ?? address == address
       ? "route that address to this cluster or set --source on the backend's network"
       : "choose a --source on the backend's network, or use --clear source"
-    if checked == .noReturnPath && role.isHostSound
+    if checked == .noReturnPath && role.isHostHealthy
       || checked != .down && holderVerdict(of: target) == .noReturnPath
     {
       return (.noReturnPath, "does not answer \(source): \(remedy)")

@@ -13,10 +13,10 @@ struct PinEvidence: Sendable {
   private(set) var isForeign = false
   private(set) var rejection: String?
   private(set) var retryAt = Instant(nanoseconds: 0)
-  private(set) var answerDeadline = Instant.distantFuture
+  private(set) var replyDeadline = Instant.distantFuture
 
   var isAbsent: Bool { isKnown && !isPossible }
-  var isAwaitingReply: Bool { answerDeadline != .distantFuture }
+  var isAwaitingReply: Bool { replyDeadline != .distantFuture }
 
   func confirms(_ pin: GuardPin) -> Bool {
     record?.pin == pin && rejection == nil && !isAwaitingReply
@@ -25,7 +25,7 @@ struct PinEvidence: Sendable {
   /// Returns whether a request may be sent. There is one at a time, so that replies match.
   mutating func beginRequest(at now: Instant) -> Bool {
     guard !isAwaitingReply, now >= retryAt else { return false }
-    (isPossible, answerDeadline) = (true, now + HostCondition.validity)
+    (isPossible, replyDeadline) = (true, now + HostCondition.validity)
     return true
   }
 

@@ -205,7 +205,7 @@ struct HostedAddress: Sendable {
   }
 
   private func isAwaitingHandover(at now: Instant) -> Bool {
-    entry?.wish == settings.node
+    entry?.requestedHolder == settings.node
       && guarded?.channel.condition(.addressUsable, at: now).status == .isFalse
   }
 

@@ -29,7 +29,7 @@ final class GuardChannel {
     case free
     /// A claim is waiting for responses to the conflict probe.
     case probing(Claim)
-    case holding(HeldLease)
+    case holding(AddressLease)
     case ended
   }
 
@@ -58,7 +58,7 @@ final class GuardChannel {
     addresses = hello.addresses.map(\.address)
   }
 
-  var lease: HeldLease? { if case .holding(let lease) = phase { lease } else { nil } }
+  var lease: AddressLease? { if case .holding(let lease) = phase { lease } else { nil } }
   var claim: Claim? { if case .probing(let claim) = phase { claim } else { nil } }
   var hasEnded: Bool { if case .ended = phase { true } else { false } }
   var isPinned: Bool { lease?.isPinned == true }

@@ -70,13 +70,14 @@ struct PathProber {
   }
 
   /// Sends the requests that are due, and returns the checks that have a result.
-  /// - Parameter canHear: whether replies from `watched` would be reported. If not, silence proves
+  /// - Parameter canReceive: whether replies from `watched` would be reported. If not, silence proves
   ///   nothing, and the checks end without a result.
-  mutating func step(in host: HostSnapshot, canHear: Bool) -> [(GuardChannel, PathObservation)] {
+  mutating func step(in host: HostSnapshot, canReceive: Bool) -> [(GuardChannel, PathObservation)] {
     var results: [(GuardChannel, PathObservation)] = []
     let (now, running) = (kernel.now(), checks)
     checks = []
-    for var check in running where canHear && !check.channel.hasEnded && check.channel.hasCarrier {
+    for var check in running where canReceive && !check.channel.hasEnded && check.channel.hasCarrier
+    {
       var silent = check.targets.filter { !hasAnswered($0, since: check.began) }
       if let gateway = check.gateway, !hasAnswered(gateway, since: check.began, orRecently: true) {
         silent.insert(gateway, at: 0)

@@ -35,7 +35,7 @@ struct AddressConditionEvaluator {
     if let hold = entry.hold, let pin = hold.pin {
       return pinnedCondition(of: service, pin, on: hold.node, hasEnded: hasEnded)
     }
-    guard let hold = entry.hold, !hold.isRecalled, !hasEnded else {
+    guard let hold = entry.hold, !hold.isRevoked, !hasEnded else {
       let cause = waits.first?.reason ?? whyUnassigned(entry)
       return ServiceAddressCondition(.down, "has no holder: \(cause)")
     }

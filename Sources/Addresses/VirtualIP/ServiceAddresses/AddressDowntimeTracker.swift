@@ -63,7 +63,7 @@ struct AddressDowntimeTracker: Hashable, Sendable {
   ) -> TimeSpan? {
     let address = entry.service.address
     if servedAt[address] == nil, let contact = previousLeader, let hold = entry.hold,
-      hold.node == contact.node, !hold.isRecalled, holderRunID != hold.life
+      hold.node == contact.node, !hold.isRevoked, holderRunID != hold.runID
     {
       servedAt[address] = contact.at
       lapses?[address] = nil

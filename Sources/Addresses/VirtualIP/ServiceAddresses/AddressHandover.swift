@@ -32,7 +32,7 @@ package struct AddressHandover: Hashable, Sendable {
   /// Call this when the table or the leader changes, since either can lead to further moves.
   package mutating func update(_ entries: [ServiceAddressEntry]) {
     let own = entries.filter {
-      $0.hold?.node == node && $0.hold?.life == runID && $0.hold?.pin == nil
+      $0.hold?.node == node && $0.hold?.runID == runID && $0.hold?.pin == nil
     }
     remaining = own.compactMap(\.hold?.number)
     hasUnit = own.contains { $0.service.options.unit != nil }

@@ -77,7 +77,9 @@ struct AddressPlacementPlanner {
     guard !entry.isLeaving else { return .unassign }
     guard entry.hold?.pin == nil else { return .stay }
     guard let holder = plannedHolders[address] else {
-      let requestedNode = entry.wish.flatMap { isEligible($0, for: entry.service) ? $0 : nil }
+      let requestedNode = entry.requestedHolder.flatMap {
+        isEligible($0, for: entry.service) ? $0 : nil
+      }
       guard
         let next = requestedNode ?? best(for: entry.service)
           ?? unhealthyFallback(for: entry.service)
@@ -101,9 +103,9 @@ struct AddressPlacementPlanner {
   /// The reason to record when assigning an address that has no live holder.
   private func reason(_ entry: ServiceAddressEntry) -> AssignmentReason {
     guard let hold = entry.hold else { return .free }
-    guard hold.isRecalled else { return .lost }
+    guard hold.isRevoked else { return .lost }
     let holder = candidates.first { $0.node == hold.node }
-    if entry.wish != nil || holder?.isDrained == true { return .asked }
+    if entry.requestedHolder != nil || holder?.isDrained == true { return .requested }
     return holder?.health[entry.service.address]?.state == .healthy ? .policy : .unhealthy
   }
 
@@ -121,15 +123,15 @@ struct AddressPlacementPlanner {
     of holder: NodeID, _ entry: ServiceAddressEntry
   ) -> (NodeID, AssignmentReason)? {
     let service = entry.service
-    if let requestedNode = entry.wish, requestedNode != holder,
+    if let requestedNode = entry.requestedHolder, requestedNode != holder,
       isEligible(requestedNode, for: service)
     {
-      return (requestedNode, .asked)
+      return (requestedNode, .requested)
     }
     if state(of: holder, for: service.address) == .unknown {
       // No node is known to be better, so only the operator's constraints move the address.
       let mayStay = candidates.contains { $0.node == holder && isAllowed($0, service) }
-      return mayStay ? nil : best(for: service).map { ($0, .asked) }
+      return mayStay ? nil : best(for: service).map { ($0, .requested) }
     }
     let isEligible = isEligible(holder, for: service)
     if service.policy == .leader, let leader = candidates.first(where: \.isLeader)?.node,
@@ -139,7 +141,7 @@ struct AddressPlacementPlanner {
     }
     guard isEligible else {
       let isHealthy = state(of: holder, for: service.address) == .healthy
-      return best(for: service).map { ($0, isHealthy ? .asked : .unhealthy) }
+      return best(for: service).map { ($0, isHealthy ? .requested : .unhealthy) }
     }
     // No node ranks before the preferred one, and ranking is most of a pass's cost at rest.
     if service.nodes.first == holder, occupancy[holder]?.count(named: service.name) == 1 {

@@ -20,7 +20,7 @@ struct CandidateHealthRecord: Hashable, Sendable {
 
   /// - Returns: whether the new report can change a placement. Remarks cannot.
   mutating func update(_ new: AddressCandidateReport, at now: Instant, timeout: TimeSpan) -> Bool {
-    let isContinuous = isFresh(at: now) && new.life == report.life
+    let isContinuous = isFresh(at: now) && new.runID == report.runID
     let isSame =
       isContinuous && new.released == report.released && new.isLeaving == report.isLeaving
       && new.pins == report.pins

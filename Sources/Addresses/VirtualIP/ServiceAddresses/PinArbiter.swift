@@ -113,12 +113,12 @@ struct PinArbiter {
 
   private func isRenewed(_ hold: AddressAssignment) -> Bool {
     guard let received = reports[hold.node], received.isFresh(at: now) else { return false }
-    return received.report.life == hold.life && !subleases.isReleased(hold.number)
+    return received.report.runID == hold.runID && !subleases.isReleased(hold.number)
   }
 
   private func assignment(to node: NodeID, _ report: AddressCandidateReport)
     -> ServiceAddressOperation.Assignment
   {
-    .init(node: node, life: report.life, linger: report.linger, reason: .asked)
+    .init(node: node, runID: report.runID, releaseDelay: report.releaseDelay, reason: .requested)
   }
 }

@@ -46,7 +46,7 @@ struct PlacementEvidence: Hashable, Sendable {
     var isWaiting = false
     for entry in entries {
       let address = entry.service.address
-      guard let change = changedAt[address]?.index, let hold = entry.hold, !hold.isRecalled,
+      guard let change = changedAt[address]?.index, let hold = entry.hold, !hold.isRevoked,
         candidates.contains(where: { $0.node == hold.node })
       else { continue }
       for (index, candidate) in candidates.enumerated() where candidate.node != hold.node {

@@ -100,12 +100,12 @@ package struct ServiceAddressHolder: Hashable, Sendable {
 
   /// Whether this node holds the address and is healthy for it.
   package func isServing(_ address: IPAddress) -> Bool {
-    isSound(address)
+    isLocallyHealthy(address)
       && paths[address]?.applied(to: ServiceHealth(.healthy)).state ?? .healthy == .healthy
   }
 
   /// Like `isServing`, whatever the probes show.
-  package func isSound(_ address: IPAddress) -> Bool {
+  package func isLocallyHealthy(_ address: IPAddress) -> Bool {
     states[address]?.isHolding == true && health[address]?.state == .healthy
   }
 
@@ -151,7 +151,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   }
 
   private func ownAssignment(_ assignment: AddressAssignment?) -> UInt64? {
-    guard let assignment, assignment.node == node, assignment.life == runID, !assignment.isRecalled
+    guard let assignment, assignment.node == node, assignment.runID == runID, !assignment.isRevoked
     else { return nil }
     return assignment.number
   }
@@ -164,7 +164,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     guard reportSentAt == nil, now >= nextReportAt, !states.isEmpty else { return nil }
     reportSentAt = now
     nextReportAt = now + times.interval
-    var report = AddressCandidateReport(life: runID, linger: times.sublease + expiryMargin)
+    var report = AddressCandidateReport(runID: runID, releaseDelay: times.sublease + expiryMargin)
     report.released = released
     report.servesAddresses = servesAddresses
     report.isLeaving = isLeaving

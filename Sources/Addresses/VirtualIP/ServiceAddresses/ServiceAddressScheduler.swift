@@ -105,8 +105,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       {
         rivals[entry.service.address] = .init(node: node, assignment: hold.number)
       }
-      guard let assignment = entry.hold, assignment.node == node, assignment.life == report.life,
-        !assignment.isRecalled
+      guard let assignment = entry.hold, assignment.node == node, assignment.runID == report.runID,
+        !assignment.isRevoked
       else { continue }
       let expiry = subleases.lastRenewal(of: assignment.number).map { $0 + times.sublease }
       guard subleases.renew(assignment, at: now) else { continue }
@@ -132,7 +132,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   /// Whether a live node has yet to get the first lease of an assignment.
   package func owesLease(_ entries: [ServiceAddressEntry], at now: Instant) -> Bool {
     entries.compactMap(\.hold).contains {
-      $0.pin == nil && !$0.isRecalled && subleases.lastRenewal(of: $0.number) == nil
+      $0.pin == nil && !$0.isRevoked && subleases.lastRenewal(of: $0.number) == nil
         && isHolderAlive($0, at: now)
     }
   }
@@ -255,7 +255,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     guard let assignment = entry.hold, let retired = assignment.retired else { return nil }
     let address = entry.service.address
     scheduleWakeup(at: now + times.interval, after: now)
-    guard let report = reports[assignment.node]?.report, report.life == assignment.life,
+    guard let report = reports[assignment.node]?.report, report.runID == assignment.runID,
       report.appliedIndex >= retired.index,
       report.health[address]?.isReconfiguring == false,
       now >= proposals[address]?.until ?? now
@@ -276,26 +276,27 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       // revoke the assignment was lost, or when an earlier leader revoked it for a reason that no
       // longer applies.
       guard let assignment = entry.hold,
-        assignment.isRecalled || subleases.isClosed(assignment.number),
+        assignment.isRevoked || subleases.isClosed(assignment.number),
         let report = reports[assignment.node]?.report
       else { return nil }
       next = ServiceAddressOperation.Assignment(
-        node: assignment.node, life: report.life, linger: report.linger, reason: .policy)
+        node: assignment.node, runID: report.runID, releaseDelay: report.releaseDelay,
+        reason: .policy)
     case .assign(let node, let reason):
       guard let report = reports[node]?.report else { return nil }
       next = ServiceAddressOperation.Assignment(
-        node: node, life: report.life, linger: report.linger, reason: reason)
+        node: node, runID: report.runID, releaseDelay: report.releaseDelay, reason: reason)
     case .unassign: if entry.hold == nil { return nil }
     }
     // Wait for reports after an election, or the first node to report would get every address.
     let resumesMove =
-      entry.hold?.isRecalled == true && cluster.members.allSatisfy { reports[$0] != nil }
+      entry.hold?.isRevoked == true && cluster.members.allSatisfy { reports[$0] != nil }
     guard resumesMove || now >= electedAt + times.initialReportWait else {
       scheduleWakeup(at: electedAt + times.initialReportWait, after: now)
       return nil
     }
     if let last = proposals[address], last.assignment == entry.hold?.number,
-      last.isRevoked == entry.hold?.isRecalled ?? false, now < last.until
+      last.isRevoked == entry.hold?.isRevoked ?? false, now < last.until
     {
       return nil
     }
@@ -326,7 +327,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     guard isHolderAlive(assignment, at: now) else { return nil }
     // Do not stop a working service while its successor could not start.
     guard waits.isEmpty || next?.reason == .unhealthy else { return nil }
-    if !assignment.isRecalled, !hasEnded(assignment),
+    if !assignment.isRevoked, !hasEnded(assignment),
       reports[assignment.node]?.state(for: address, at: now) == .healthy
     {
       // A unit does not queue, because in a reboot systemd has already begun to stop it.
@@ -340,8 +341,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
     // Stop renewing, so that the holder loses the address even if it sees the revocation late.
     subleases.close(assignment.number)
-    guard !assignment.isRecalled else { return nil }
-    return propose(.recall(address, assignment.number), entry, at: now)
+    guard !assignment.isRevoked else { return nil }
+    return propose(.revoke(address, assignment.number), entry, at: now)
   }
 
   private mutating func proposePass(
@@ -350,7 +351,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   ) -> ServiceAddressOperation {
     let address = entry.service.address
     let downtime = downtimes.downtime(
-      of: entry, holderRunID: entry.hold.flatMap { reports[$0.node]?.report.life },
+      of: entry, holderRunID: entry.hold.flatMap { reports[$0.node]?.report.runID },
       previousLeader: cluster.previousLeader, at: now)
     var next = next
     next?.downtime = downtime
@@ -387,7 +388,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     let next: NodeID? =
       if case .pass(_, _, let assignment) = operation { assignment?.node } else { nil }
     proposals[entry.service.address] = PendingAssignment(
-      assignment: entry.hold?.number, isRevoked: entry.hold?.isRecalled ?? false, next: next,
+      assignment: entry.hold?.number, isRevoked: entry.hold?.isRevoked ?? false, next: next,
       until: until)
     scheduleWakeup(at: until, after: now)
     return operation
@@ -427,7 +428,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
         holders[entry.service.address] = next
       } else if let assignment = entry.hold, isHolderAlive(assignment, at: now) {
         // Staying after a revocation takes a new assignment, which unknown health cannot justify.
-        if assignment.isRecalled || hasEnded(assignment),
+        if assignment.isRevoked || hasEnded(assignment),
           reports[assignment.node]?.state(for: entry.service.address, at: now) == .unknown
         {
           continue
@@ -439,14 +440,14 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   }
 
   private func isHolderAlive(_ assignment: AddressAssignment, at now: Instant) -> Bool {
-    guard let received = reports[assignment.node], received.report.life == assignment.life
+    guard let received = reports[assignment.node], received.report.runID == assignment.runID
     else { return false }
     return received.isFresh(at: now) && !subleases.isReleased(assignment.number)
   }
 
   private func hasEnded(_ assignment: AddressAssignment) -> Bool {
     subleases.isClosed(assignment.number) || subleases.isReleased(assignment.number)
-      || reports[assignment.node].map { $0.report.life != assignment.life } == true
+      || reports[assignment.node].map { $0.report.runID != assignment.runID } == true
   }
 
   /// Returns the condition of all service addresses and the health of the nodes, for operators.
@@ -476,7 +477,8 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       let all = entries.map { ($0.service.address, health[$0.service.address] ?? unknown) }
       return ServiceAddressOverview.Candidate(
         node: node, isDrained: isDrained,
-        heardMillisecondsAgo: received.map { now.since($0.at).milliseconds }, health: SortedMap(all)
+        reportAgeMilliseconds: received.map { now.since($0.at).milliseconds },
+        health: SortedMap(all)
       )
     }
     let evaluator = AddressConditionEvaluator(entries, nodes)

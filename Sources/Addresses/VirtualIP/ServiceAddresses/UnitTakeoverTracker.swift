@@ -31,7 +31,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
   }
 
   private struct Survivors: Hashable, Sendable {
-    let life: UInt64
+    let runID: UInt64
     let remark: String
     /// A node that falls silent is given as long as a silent holder.
     let until: Instant
@@ -80,14 +80,14 @@ struct UnitTakeoverTracker: Hashable, Sendable {
   mutating func handleReport(_ report: AddressCandidateReport, from node: NodeID, at now: Instant) {
     for (address, health) in report.health where health.blocksTakeover {
       _ = records.update(address) {
-        let until = now + (report.linger + ($0.unit?.stopTimeout ?? .zero)).stretched
-        $0.survivors[node] = Survivors(life: report.life, remark: health.remark, until: until)
+        let until = now + (report.releaseDelay + ($0.unit?.stopTimeout ?? .zero)).stretched
+        $0.survivors[node] = Survivors(runID: report.runID, remark: health.remark, until: until)
       }
     }
     records.updateAll { address, record in
       // A restarted node has not looked at the unit yet while its health is unknown.
       guard let survivors = record.survivors[node], let health = report.health[address],
-        !health.blocksTakeover, health.state != .unknown || survivors.life == report.life
+        !health.blocksTakeover, health.state != .unknown || survivors.runID == report.runID
       else { return }
       record.survivors[node] = nil
     }

@@ -79,7 +79,7 @@ package final class Dialer: Sendable {
 
   /// If one of the endpoints belongs to a node on this machine, uses that node's certificates. A
   /// user who can read the node's data directory then needs no TLS command-line options.
-  package func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [ListeningSocket]) {
+  package func encrypt(asNodesAt endpoints: [Endpoint], _ sockets: [TCPListener]) {
     guard !isEncrypted else { return }
     let inodes = endpoints.flatMap { Self.sockets(sockets, at: $0) }.map(\.inode)
     guard !inodes.isEmpty, let data = PortOwner.kvnode(of: inodes) else { return }
@@ -91,11 +91,11 @@ package final class Dialer: Sendable {
     if let installed = InstalledNode.location, endpoints == [installed.endpoint] {
       encrypt(asRunningNodeIn: installed.data)
     }
-    encrypt(asNodesAt: endpoints, ListeningSocket.all())
+    encrypt(asNodesAt: endpoints, TCPListener.all())
   }
 
   /// Returns the local listening sockets in `all` that could accept a connection to `endpoint`.
-  static func sockets(_ all: [ListeningSocket], at endpoint: Endpoint) -> [ListeningSocket] {
+  static func sockets(_ all: [TCPListener], at endpoint: Endpoint) -> [TCPListener] {
     let candidates = all.filter { $0.port == endpoint.port }
     // Resolve a host name only if a socket listens on the port. Use the same resolver that kvnode
     // uses for its listen address.

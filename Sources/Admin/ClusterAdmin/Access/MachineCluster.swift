@@ -16,7 +16,7 @@ package struct MachineCluster {
     var owner: uid_t?
   }
 
-  package let sockets: [ListeningSocket]
+  package let sockets: [TCPListener]
   let installed: Node?
   /// Whether there is a configuration file, even one that cannot be read.
   let isInstalled: Bool
@@ -84,7 +84,7 @@ package struct MachineCluster {
     }
   }
 
-  private func listeners(at endpoint: Endpoint) -> [ListeningSocket] {
+  private func listeners(at endpoint: Endpoint) -> [TCPListener] {
     Dialer.sockets(sockets, at: endpoint)
   }
 }
@@ -100,7 +100,7 @@ extension MachineCluster {
       return stat(path, &status) == 0 ? status.st_uid : nil
     }.first
     self.init(
-      sockets: ListeningSocket.all(),
+      sockets: TCPListener.all(),
       installed: (file?.client ?? replica?.client).map {
         Node(endpoint: Endpoint($0), vips: InstalledNode.vips, data: data, owner: owner)
       },

@@ -19,15 +19,15 @@ package struct VIPHolderCheck {
   /// The virtual IP endpoints, which may currently be served by a node of another cluster.
   package let vips: [Endpoint]
   private let endpoints: [Endpoint]
-  private let sockets: [ListeningSocket]
+  private let sockets: [TCPListener]
 
   /// - Parameter endpoints: The endpoints discovered from `sockets`, or the defaults in
   ///   `Endpoint.localCluster`.
-  package init(_ endpoints: [Endpoint], sockets: [ListeningSocket]) {
+  package init(_ endpoints: [Endpoint], sockets: [TCPListener]) {
     self.init(endpoints, sockets: sockets, isAssigned: HostInterface.isAssigned)
   }
 
-  init(_ endpoints: [Endpoint], sockets: [ListeningSocket], isAssigned: (IPAddress) -> Bool) {
+  init(_ endpoints: [Endpoint], sockets: [TCPListener], isAssigned: (IPAddress) -> Bool) {
     (self.endpoints, self.sockets) = (endpoints, sockets)
     let shared: [Endpoint]
     if endpoints.first?.description == Endpoint.localCluster[0].description {
@@ -94,7 +94,7 @@ package struct VIPHolderCheck {
   }
 }
 
-extension ListeningSocket {
+extension TCPListener {
   fileprivate func serves(_ endpoint: Endpoint) -> Bool {
     IPAddress(endpoint.host).map { serves($0, endpoint.port) } ?? false
   }

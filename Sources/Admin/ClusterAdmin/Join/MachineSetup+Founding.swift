@@ -112,7 +112,7 @@ extension MachineSetup {
     guard absent.isEmpty else { return .waiting(for: absent) }
     let node = NodeID(id)
     let goal = try Self.goal(
-      of: node, currently: (try? await cluster.members())?[node]?.standing, targetRole: .voter)
+      of: node, currently: (try? await cluster.members())?[node]?.memberStatus, targetRole: .voter)
     var waiter = MembershipChangeWaiter(node: node, goal: goal, monitor: monitor)
     waiter.disk = try await waitForResponse().disk
     try await waiter.wait(cluster, until: .now + Limits.joinTimeout)

@@ -83,7 +83,7 @@ extension MachineSetup {
       let client = dialer.client(member, within: timeout)
       let status = try await statusWithLeader(of: client)
       let isMember = status.nodes.contains {
-        $0.id.number == existing.id && $0.standing != .stranger
+        $0.id.number == existing.id && $0.memberStatus != .nonMember
       }
       guard existing.cluster != status.cluster || !isMember else { return }
       let (own, target) = (existing.cluster, status.cluster)
@@ -218,7 +218,7 @@ extension MachineSetup {
         "node \(id) is running at \(member.clientAddress): stop it first, or join with a token for "
           + "a new ID")
     }
-    let goal = try Self.goal(of: node, currently: member?.standing, targetRole: targetRole)
+    let goal = try Self.goal(of: node, currently: member?.memberStatus, targetRole: targetRole)
     try await start(
       id, inherited: inherited(from: cluster, status, isVoter: goal == .voter), joining: status)
     var waiter = MembershipChangeWaiter(node: node, goal: goal, monitor: monitor)
@@ -276,7 +276,7 @@ extension MachineSetup {
     let unreachable = latest.nodes.filter { !$0.reachable && $0.id != node }.map(\.id)
     return JoinResult(
       node: node, status: goal, unreachable: unreachable,
-      voters: latest.nodes.count { $0.standing == .voter }, wasMember: existing != nil,
+      voters: latest.nodes.count { $0.memberStatus == .voter }, wasMember: existing != nil,
       changes: transaction.changes, standbyFlags: flags)
   }
 

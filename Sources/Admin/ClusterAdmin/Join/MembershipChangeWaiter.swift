@@ -35,8 +35,8 @@ package struct MembershipChangeWaiter {
     guard membership.leader != nil, membership.isCommitted, !membership.isJoint else {
       return .inProgress(lag: membership[node]?.lag)
     }
-    guard let member = membership[node] else { return goal == .stranger ? .completed : .removed }
-    return member.standing == goal && member.disk == disk ?? member.disk
+    guard let member = membership[node] else { return goal == .nonMember ? .completed : .removed }
+    return member.memberStatus == goal && member.disk == disk ?? member.disk
       ? .completed : .inProgress(lag: member.lag)
   }
 
@@ -75,7 +75,7 @@ package struct MembershipChangeWaiter {
     switch goal {
     case .voter: "node \(node.number) is now a voter"
     case .learner: "node \(node.number) is now a learner"
-    case .stranger: "node \(node.number) is no longer a member; stop its process"
+    case .nonMember: "node \(node.number) is no longer a member; stop its process"
     case .joining, .leaving: "node \(node.number) is \(goal.rawValue)"
     }
   }

@@ -7,13 +7,13 @@ internal import NetworkTypes
 /// A node listens at its own address and at the virtual IP (VIP), but the VIP leads to it only
 /// while it is the leader. Without a leader, only its own address does.
 package struct LocalNodeLocator {
-  let sockets: [ListeningSocket]
+  let sockets: [TCPListener]
   /// The endpoints in the installed node's configuration, which any user can read.
   let installed: (endpoint: Endpoint, vips: [Endpoint])?
   /// Whether an address stays on this host when the node stops leading.
   let isPermanent: (IPAddress) -> Bool
   /// The data directory of the kvnode that owns a socket, or nil if this user cannot see it.
-  let directory: (ListeningSocket) -> String?
+  let directory: (TCPListener) -> String?
 
   /// Returns one endpoint, at the node's own address, for each local node that listens at one of
   /// `endpoints`.
@@ -43,7 +43,7 @@ package struct LocalNodeLocator {
       .map { Endpoint(host: "\($0.address)", port: $0.port) }
   }
 
-  private func isOwn(_ socket: ListeningSocket) -> Bool {
+  private func isOwn(_ socket: TCPListener) -> Bool {
     socket.address.isLoopback || socket.address.isUnspecified || isPermanent(socket.address)
   }
 }
@@ -51,7 +51,7 @@ package struct LocalNodeLocator {
 extension LocalNodeLocator {
   package init() {
     self.init(
-      sockets: ListeningSocket.all(),
+      sockets: TCPListener.all(),
       installed: InstalledNode.location.map { ($0.endpoint, InstalledNode.vips) },
       isPermanent: { address in
         let all = (try? InterfaceAddresses(owner: nil).all()) ?? []

@@ -62,7 +62,7 @@ package final class NodeProcess {
     let advice =
       switch holder {
       case .owner: "wait for that process to finish"
-      case .stranger: "that process is not a kvnode; stop it manually"
+      case .otherProgram: "that process is not a kvnode; stop it manually"
       case .unseen: "stop it from the container or host where it runs"
       }
     return CommandFailure("\(directory) is in use by \(holder): \(advice)")

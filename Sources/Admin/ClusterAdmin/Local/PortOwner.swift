@@ -23,7 +23,7 @@ package struct PortOwner: Equatable {
       let socketAddress = try? SocketAddress.makeAddressResolvingHost(
         endpoint.host, port: Int(endpoint.port)), bindError(socketAddress) == EADDRINUSE
     else { return nil }
-    let sockets = ListeningSocket.all().filter { socket in
+    let sockets = TCPListener.all().filter { socket in
       socketAddress.ipAddress.flatMap { IPAddress($0) }.map { socket.serves($0, endpoint.port) }
         ?? false
     }

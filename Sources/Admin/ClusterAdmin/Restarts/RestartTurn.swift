@@ -196,7 +196,8 @@ package final class RestartTurn {
       let isExcluded = [.notMember, .superseded].contains(check.assessment.verdict)
       return .unavailable(check.leadershipObstacle, isFinal: isExcluded)
     }
-    guard let own = status.nodes.first(where: { $0.id == node && $0.standing != .stranger }) else {
+    guard let own = status.nodes.first(where: { $0.id == node && $0.memberStatus != .nonMember })
+    else {
       return .unavailable("node \(node.number) is not a member", isFinal: true)
     }
     let list = try await client.serviceAddresses()

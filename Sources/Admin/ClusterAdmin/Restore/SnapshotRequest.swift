@@ -72,7 +72,7 @@ package enum SnapshotRequest: Equatable {
   private static func diskProblem(in status: ClusterStatus) -> String? {
     guard let leader = status.nodes.first(where: { $0.id == status.leader }), leader.reachable
     else { return nil }
-    let voters = status.nodes.filter { $0.standing == .voter }
+    let voters = status.nodes.filter { $0.memberStatus == .voter }
     let failing = voters.filter { $0.reachable && !$0.canStore }
     guard !failing.isEmpty, !leader.canStore || voters.count(where: \.canStore) * 2 <= voters.count
     else { return nil }

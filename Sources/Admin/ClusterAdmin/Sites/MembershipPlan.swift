@@ -33,12 +33,12 @@ package enum MembershipPlan {
     switch self {
     case .trim: return order.first.map { .remove($0.id) } ?? .done
     case .voters(let wanted):
-      if let next = wanted.first(where: { view[$0]?.standing != .voter }) {
-        return view[next]?.standing == .learner ? .promote(next) : .wait
+      if let next = wanted.first(where: { view[$0]?.memberStatus != .voter }) {
+        return view[next]?.memberStatus == .learner ? .promote(next) : .wait
       }
       guard wanted.contains(leader) else { return .transfer }
-      let other = order.first { $0.standing != .learner }
-      return other.map { $0.standing == .voter ? .demote($0.id) : .wait } ?? .done
+      let other = order.first { $0.memberStatus != .learner }
+      return other.map { $0.memberStatus == .voter ? .demote($0.id) : .wait } ?? .done
     }
   }
 
@@ -51,7 +51,7 @@ package enum MembershipPlan {
       throw CommandFailure(
         "the cluster has no leader: see kvctl status; nothing was changed", status: .unavailable)
     }
-    let members = status.nodes.filter { $0.standing != .stranger }
+    let members = status.nodes.filter { $0.memberStatus != .nonMember }
     switch self {
     case .voters(let wanted):
       for id in wanted {
@@ -67,7 +67,7 @@ package enum MembershipPlan {
         }
       }
     case .trim(let last):
-      let kept = members.filter { $0.id <= last && $0.standing == .voter }
+      let kept = members.filter { $0.id <= last && $0.memberStatus == .voter }
       guard members.contains(where: { $0.id > last }) else { return }
       guard kept.count(where: \.canStore) > kept.count / 2 else {
         throw failure(

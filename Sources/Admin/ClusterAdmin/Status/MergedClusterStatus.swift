@@ -40,7 +40,7 @@ package struct MergedClusterStatus: Sendable {
         .compactMap { $0.status.nodes.first { $0.id == node.id && $0.reachable } }.first
       // Even when a node's own response is used, take its membership status (such as voter or
       // learner) from the authoritative response.
-      own?.standing = node.standing
+      own?.memberStatus = node.memberStatus
       guard let own else { continue }
       merged.nodes[index] = own
       merged.cutOff.append(own.id)

@@ -110,7 +110,7 @@ package struct Manifest {
 
   private static func name(_ node: ManifestNode) throws(ManifestError) -> String {
     let name = try node.text("name")
-    guard AuthChange.isName(name) else { throw node.error(ClientError(.rights(.badName)).message) }
+    guard AuthChange.isName(name) else { throw node.error(ClientError(.auth(.badName)).message) }
     return name
   }
 }

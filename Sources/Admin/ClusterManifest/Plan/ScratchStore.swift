@@ -24,7 +24,7 @@ struct ScratchStore {
     }
     for user in cluster.users { changes += Self.addUser(user.name, roles: user.roles) }
     for start in stride(from: 0, to: changes.count, by: Limits.authChangesPerCommand) {
-      try? apply(.rights(Array(changes[start...].prefix(Limits.authChangesPerCommand))))
+      try? apply(.auth(Array(changes[start...].prefix(Limits.authChangesPerCommand))))
     }
   }
 
@@ -53,14 +53,14 @@ struct ScratchStore {
       return .service(.redefine(service, ifVersion: nil))
     case .removeAddress(let address):
       return .service(.remove(try ServiceAddressDefinition(address).stored().address))
-    case .addRole(let name): return .rights([.addRole(name)])
-    case .removeRole(let name): return .rights([.removeRole(name)])
-    case .permit(let role, let permission): return .rights([.permit(role: role, permission)])
-    case .forbid(let role, let range): return .rights([.forbid(role: role, range)])
-    case .addUser(let name, let roles): return .rights(Self.addUser(name, roles: roles))
-    case .removeUser(let name): return .rights([.removeUser(name)])
-    case .grant(let role, let user): return .rights([.grant(role: role, to: user)])
-    case .revoke(let role, let user): return .rights([.revoke(role: role, from: user)])
+    case .addRole(let name): return .auth([.addRole(name)])
+    case .removeRole(let name): return .auth([.removeRole(name)])
+    case .permit(let role, let permission): return .auth([.permit(role: role, permission)])
+    case .forbid(let role, let range): return .auth([.forbid(role: role, range)])
+    case .addUser(let name, let roles): return .auth(Self.addUser(name, roles: roles))
+    case .removeUser(let name): return .auth([.removeUser(name)])
+    case .grant(let role, let user): return .auth([.grant(role: role, to: user)])
+    case .revoke(let role, let user): return .auth([.revoke(role: role, from: user)])
     case .quota(let quota, _): return .quota(quota)
     }
   }

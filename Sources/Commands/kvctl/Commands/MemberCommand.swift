@@ -119,7 +119,7 @@ struct MemberCommand: AsyncParsableCommand {
       }
       configuration.endpoints = others + configuration.endpoints
       try await waiting.waitForMember(
-        NodeID(id.number), as: .stranger, KeyValueClient(configuration), output.format)
+        NodeID(id.number), as: .nonMember, KeyValueClient(configuration), output.format)
       if mustUndrain { await undrain(KeyValueClient(configuration)) }
       Terminal.printError(
         "stop node \(id) and wipe its data directory (delete its contents). The node may not "

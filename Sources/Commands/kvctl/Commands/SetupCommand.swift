@@ -420,7 +420,7 @@ struct SetupCommand: AsyncParsableCommand {
     var lines = [
       "this machine is node 1 of the restored cluster: "
         + "\(NumberFormat.counted(state.statistics.keys, "key")), as of \(state.appliedTime.utc)",
-      state.asksWhoCalls
+      state.requiresAuthentication
         ? "users and passwords were restored; to change root's, run kvctl user passwd root"
         : "authentication is disabled, as in the backup; to enable it, run kvctl auth enable",
     ]

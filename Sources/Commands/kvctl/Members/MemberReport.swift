@@ -34,7 +34,7 @@ struct MemberReport {
   }
 
   private func statusText(_ member: MembershipResponse.Member) -> String {
-    var text = member.standing.rawValue
+    var text = member.memberStatus.rawValue
     if let old = member.replaces { text += " for \(old)" }
     if member.id == membership.leader { text += ", leads" }
     return text

@@ -103,7 +103,7 @@ struct ClusterResolver {
     var usable = (others ?? []) + found
     guard checksVIP || isNamed else { return usable }
     if !isNamed {
-      usable = try VIPHolderCheck(usable, sockets: ListeningSocket.all()).run(dialer: dialer) {
+      usable = try VIPHolderCheck(usable, sockets: TCPListener.all()).run(dialer: dialer) {
         Terminal.printError($0)
       }
     }

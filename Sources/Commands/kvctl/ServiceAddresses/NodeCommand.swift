@@ -31,7 +31,7 @@ struct NodeCommand: AsyncParsableCommand {
       guard members.contains(where: { $0.id.number == id.number }) else {
         throw CommandFailure("node \(id) is not a member: see kvctl member ls", status: .negative)
       }
-      let voters = members.filter { $0.standing == .voter || $0.standing == .leaving }
+      let voters = members.filter { $0.memberStatus == .voter || $0.memberStatus == .leaving }
       let isOnlyVoter = voters.map(\.id.number) == [id.number]
       try await client.drainMember(NodeID(id.number), ifUnknown: .sendAgain)
       var held: [ServiceAddressList.Address] = []

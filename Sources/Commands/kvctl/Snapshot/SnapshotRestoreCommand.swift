@@ -112,7 +112,7 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
     let choice: RestoreSecurity.Choice? =
       try ca.map { .ca(try .load(from: $0)) } ?? (plain ? .plain : secure ? .newCA : nil)
     let security = try RestoreSecurity(
-      choice, hasAuthentication: restorer.state.asksWhoCalls, list,
+      choice, hasAuthentication: restorer.state.requiresAuthentication, list,
       firstSuffix: restoreId.map {
         String($0.dropFirst(RestoreID.length)).replacing(Self.copySuffix, with: "")
       })

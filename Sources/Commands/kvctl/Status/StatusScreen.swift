@@ -77,7 +77,8 @@ struct StatusScreen {
   /// than expected for its number of working voters. It is omitted during joint consensus,
   /// because the membership change itself can lower the fault tolerance.
   private var laggingNote: String {
-    guard assessment.quorum.isLed, !status.nodes.contains(where: { $0.standing == .leaving }) else {
+    guard assessment.quorum.isLed, !status.nodes.contains(where: { $0.memberStatus == .leaving })
+    else {
       return ""
     }
     let working = status.nodes.count { $0.isVoter && $0.canStore && status.isConnected($0) }
@@ -87,15 +88,15 @@ struct StatusScreen {
 
   /// Lists the nodes that are not voters, each with its member status.
   private var nonVoterNote: String {
-    status.nodes.filter { !$0.isVoter }.map { ", \($0.id) \(Self.label($0.standing))" }.joined()
+    status.nodes.filter { !$0.isVoter }.map { ", \($0.id) \(Self.label($0.memberStatus))" }.joined()
   }
 
   private static func label(_ status: MemberStatus) -> String {
-    status == .stranger ? "not a member" : status.rawValue
+    status == .nonMember ? "not a member" : status.rawValue
   }
 
   private static func role(of node: NodeStatus) -> String {
-    guard node.standing == .voter else { return label(node.standing) }
+    guard node.memberStatus == .voter else { return label(node.memberStatus) }
     return node.details?.isWitness == true && node.role == .follower
       ? "witness" : node.role.rawValue
   }
@@ -144,7 +145,7 @@ struct StatusScreen {
   }
 
   private var learnerLines: [String] {
-    let learners = status.nodes.filter { $0.standing == .learner }.map { node in
+    let learners = status.nodes.filter { $0.memberStatus == .learner }.map { node in
       guard node.reachable else { return Terminal.styled("\(node.id) unreachable", .red) }
       guard let lag = node.details?.lagMilliseconds else { return "\(node.id) unknown" }
       let text = "\(node.id) \(lag / 1000).\(lag % 1000 / 100) s"

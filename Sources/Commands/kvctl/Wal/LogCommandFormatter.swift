@@ -22,7 +22,7 @@ enum LogCommandFormatter {
     case .putFor: return "put with a TTL"
     case .settle: return "settle"
     case .service: return "address"
-    case .rights: return "users and roles"
+    case .auth: return "users and roles"
     case .quota(let quota): return "quota of \(quota.prefix.quotedPrefix)"
     }
   }

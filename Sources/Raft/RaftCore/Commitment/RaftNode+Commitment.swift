@@ -26,7 +26,7 @@ extension RaftNode {
   /// Delivers newly committed entries to the state machine in order, stopping at the first entry
   /// whose body is not in memory.
   mutating func deliverCommitted() {
-    guard handedOut < commit, stateIsSound, !holdsBackEntries else { return }
+    guard handedOut < commit, isStateValid, !holdsBackEntries else { return }
     // The loop ends at the first entry that is not in memory. If the entry was evicted,
     // `readBackEntriesToApply` requests it from disk.
     while handedOut < commit, deliver(entriesToApply()) || deliver(readBackEntriesToApply()) {}

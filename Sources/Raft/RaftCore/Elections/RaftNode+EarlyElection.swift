@@ -8,7 +8,7 @@ internal import RaftTypes
 // Normally, a new leader is elected only after a majority has had no leader contact for an election
 // timeout. An early election relaxes that rule. Log safety does not depend on it, but leader leases
 // do. A new leader therefore records when its voters last had contact with an earlier leader
-// (`LeaderState.heard`), and uses its own lease only after all earlier leaders' leases have
+// (`LeaderState.lastLeaderContact`), and uses its own lease only after all earlier leaders' leases have
 // expired. Nodes with lease reads enabled never start an early election.
 extension RaftNode {
   /// Schedules an early election if the closed connection was the leader's. Called after all
@@ -27,9 +27,9 @@ extension RaftNode {
   var isEarlyElection: Bool {
     switch role {
     case .follower(let follower):
-      follower.lostLeaderConnection && now < leaderContact + settings.electionLeast
+      follower.lostLeaderConnection && now < leaderContact + settings.minElectionTimeout
     case .preCandidate(let campaign), .candidate(let campaign):
-      campaign.isEarly && now < leaderContact + settings.electionLeast
+      campaign.isEarly && now < leaderContact + settings.minElectionTimeout
     case .leader: false
     }
   }

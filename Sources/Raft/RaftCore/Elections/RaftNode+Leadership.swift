@@ -29,7 +29,7 @@ extension RaftNode {
     guard case .leader(let leadership) = role else { return }
     effects.relinquish = true
     leaseFrom = nil
-    farewell = nil
+    releaseNotice = nil
     // Drop queued snapshot sends, which would otherwise go out in a term that this node does not
     // lead.
     effects.snapshotSends = []
@@ -52,7 +52,7 @@ extension RaftNode {
 
   mutating func reject(_ proposals: [Proposal], _ reason: RejectionReason) {
     for proposal in proposals {
-      effects.refusedProposals.append(RejectedRequest(ticket: proposal.ticket, reason: reason))
+      effects.rejectedProposals.append(RejectedRequest(ticket: proposal.ticket, reason: reason))
     }
   }
 }

@@ -9,10 +9,10 @@ extension RaftNode {
   var hasActiveLeader: Bool {
     switch role {
     case .leader(let leadership):
-      now < leadership.rounds.confirmedSentAt + settings.electionLeast
+      now < leadership.rounds.confirmedSentAt + settings.minElectionTimeout
     case .follower(let follower):
       follower.leader != nil && !follower.lostLeaderConnection
-        && now < leaderContact + settings.electionLeast
+        && now < leaderContact + settings.minElectionTimeout
     case .preCandidate, .candidate: false
     }
   }
@@ -57,7 +57,7 @@ extension RaftNode {
   /// Whether a log ending at `last` is at least as up to date as this node's and covers every entry
   /// known to be committed (§5.4.1).
   private func isUpToDate(_ last: LogPosition) -> Bool {
-    last >= log.last && last.index >= chosen && last >= lostEnd
+    last >= log.last && last.index >= knownCommit && last >= lostEnd
   }
 
   func reply(to request: VoteRequest, granted: Bool) -> VoteReply {

@@ -12,7 +12,7 @@ extension RaftNode {
     try require(log.base.index <= log.durable && log.durable <= log.last.index, "durable in log")
     try require(handedOut <= commit, "only committed entries are applied")
     try require(commit <= log.last.index, "the commit index lies in the log")
-    try require(commit <= chosen, "what is committed here is chosen")
+    try require(commit <= knownCommit, "the commit index is at most the known one")
     try require(log.base.index <= handedOut, "only applied entries are compacted")
     try require(
       log.evictedThrough <= max(log.durable, log.unloadedThrough), "what left memory is on the disk"
@@ -20,7 +20,7 @@ extension RaftNode {
     try require(
       log.evictedThrough <= max(commit, log.unloadedThrough), "what left memory is chosen")
     try require(
-      log.base.index <= (snapshot?.position.index ?? .zero) || !stateIsSound,
+      log.base.index <= (snapshot?.position.index ?? .zero) || !isStateValid,
       "a snapshot covers what is compacted")
     try require(!isForked, "no leader contradicts a committed entry")
     try require(log.last.term <= term, "no entry of a later term")
@@ -38,7 +38,7 @@ extension RaftNode {
   private func checkLeader(_ leadership: CopyOnWriteBox<LeaderState>) throws(InvariantViolation) {
     try require(ballot.vote == id && durableHardState == ballot, "a leader's own vote is durable")
     try require(log.faulty.isEmpty, "a leader has every entry's body")
-    try require(stateIsSound, "a leader's state can be trusted")
+    try require(isStateValid, "a leader's state can be trusted")
     try require(log.term(at: leadership.termStart) ?? term == term, "the term starts with its own")
     try require(
       leadership.rounds.confirmed <= leadership.rounds.newest, "only sent rounds are confirmed")
@@ -68,7 +68,7 @@ extension RaftNode {
       "a vote is never taken back")
     try require(commit >= old.commit, "the commit index never falls")
     try require(
-      handedOut >= old.handedOut || (stateIsSound && !old.stateIsSound),
+      handedOut >= old.handedOut || (isStateValid && !old.isStateValid),
       "nothing is applied twice")
     try require(logTime >= old.logTime, "log time never falls")
     if case .leader = role, case .leader = old.role, term == old.term {

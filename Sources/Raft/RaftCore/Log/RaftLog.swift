@@ -105,11 +105,11 @@ public struct RaftLog: Hashable, Sendable {
   func onDisk(from first: LogIndex, _ limits: Limits) -> [LogPosition] {
     var positions: [LogPosition] = []
     var weight = 0
-    while positions.count < limits.recallEntries,
+    while positions.count < limits.readBackEntries,
       case .onDisk(let position)? = slot(at: first + positions.count)
     {
       weight += self.weight(at: position.index)
-      if weight > limits.recallBytes, !positions.isEmpty { break }
+      if weight > limits.readBackBytes, !positions.isEmpty { break }
       positions.append(position)
     }
     return positions

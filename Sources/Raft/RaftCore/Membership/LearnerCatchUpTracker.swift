@@ -33,11 +33,13 @@ struct LearnerCatchUpTracker: Hashable, Sendable {
     _ progress: Progress, last: LogIndex, at now: Instant, _ settings: Settings
   ) -> Status {
     record(progress, at: now)
-    if now >= lastProgressAt + settings.electionMost * Self.stallElectionTimeouts { return .failed }
+    if now >= lastProgressAt + settings.maxElectionTimeout * Self.stallElectionTimeouts {
+      return .failed
+    }
     guard progress.match >= target, progress.contact != nil, !progress.needsState else {
       return .inProgress
     }
-    if now < startTime + settings.electionLeast { return .caughtUp }
+    if now < startTime + settings.minElectionTimeout { return .caughtUp }
     rounds += 1
     guard rounds < Self.roundLimit else { return .failed }
     target = last

@@ -29,7 +29,7 @@ extension RaftNode {
     beginRound()
     return LivenessProbe(
       round: role.leadership?.rounds.newest ?? 0, commit: commit,
-      deadline: now + settings.electionMost)
+      deadline: now + settings.maxElectionTimeout)
   }
 
   /// Whether switching to `next` could lose quorum, so that the liveness of its voters must be

@@ -83,7 +83,7 @@ extension Membership {
 
   private func adding(_ member: Member) throws(MembershipRejection) -> Membership {
     guard members[member.id] == nil else { throw .alreadyMember(member.id) }
-    guard members.count < Membership.most else { throw .tooManyMembers }
+    guard members.count < Membership.maxMembers else { throw .tooManyMembers }
     try checkAddressesUnused(member)
     return updating(member)
   }

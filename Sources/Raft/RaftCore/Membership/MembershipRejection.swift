@@ -17,7 +17,7 @@ public enum MembershipRejection: Error, Hashable, Sendable {
   case lastVoter(NodeID)
   /// The given member already uses the requested peer or client address.
   case addressTaken(by: NodeID)
-  /// A cluster has at most `Membership.most` members.
+  /// A cluster has at most `Membership.maxMembers` members.
   case tooManyMembers
   /// The change would leave the cluster without a quorum, because these voters do not respond or
   /// lack committed entries.

@@ -19,7 +19,7 @@ extension RaftNode {
       let pending = PendingMembershipChange(next: next, requestID: requestID, probe: beginProbe())
       role.leadership?.pendingChange = pending
     } catch {
-      effects.refusedChanges.append(RejectedMembershipChange(ticket: requestID, reason: error))
+      effects.rejectedChanges.append(RejectedMembershipChange(ticket: requestID, reason: error))
     }
   }
 
@@ -42,7 +42,7 @@ extension RaftNode {
   mutating func rejectPendingChange(_ reason: MembershipRejection) {
     guard let pending = role.leadership?.pendingChange else { return }
     role.leadership?.pendingChange = nil
-    effects.refusedChanges.append(
+    effects.rejectedChanges.append(
       RejectedMembershipChange(ticket: pending.requestID, reason: reason))
   }
 

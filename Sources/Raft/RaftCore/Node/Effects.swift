@@ -156,7 +156,7 @@ public struct RolledBackDisk: Hashable, Sendable {
 
 /// The actions that the caller must perform after `RaftNode.step` returns, in this order:
 /// `relinquish`, `ballot`, `logWrites`, `messages`, `afterBallot`, `install`, `appended`,
-/// `committed`, `refusedProposals`, `quarantine`, `refusedChanges`, `readsReady`, then the
+/// `committed`, `rejectedProposals`, `quarantine`, `rejectedChanges`, `readsReady`, then the
 /// remaining `RareEffects` in declaration order.
 @dynamicMemberLookup
 public struct Effects: Hashable, Sendable {
@@ -190,16 +190,16 @@ public struct Effects: Hashable, Sendable {
 
   /// Infrequent effects, or nil if there are none. They are boxed so that a typical call to
   /// `RaftNode.step` avoids the cost of creating, moving and releasing their fields.
-  public private(set) var seldom: CopyOnWriteBox<RareEffects>?
+  public private(set) var rare: CopyOnWriteBox<RareEffects>?
 
   public init() {}
 
   /// Exposes the fields of `RareEffects` directly.
   public subscript<Slot>(dynamicMember slot: WritableKeyPath<RareEffects, Slot>) -> Slot {
-    get { seldom?[dynamicMember: slot] ?? RareEffects()[keyPath: slot] }
+    get { rare?[dynamicMember: slot] ?? RareEffects()[keyPath: slot] }
     _modify {
-      var changed = seldom.take() ?? CopyOnWriteBox(RareEffects())
-      defer { seldom = changed }
+      var changed = rare.take() ?? CopyOnWriteBox(RareEffects())
+      defer { rare = changed }
       yield &changed[dynamicMember: slot]
     }
   }
@@ -215,20 +215,20 @@ extension Effects {
     /// Replace the state machine by this received snapshot before applying `committed`.
     public var install: SnapshotDescriptor?
 
-    public var refusedProposals: [RejectedRequest] = []
+    public var rejectedProposals: [RejectedRequest] = []
     /// The state machine has diverged. Reads must stop immediately, or they may return wrong data.
     public var quarantine: StateHashMismatch?
-    public var refusedChanges: [RejectedMembershipChange] = []
-    public var refusedReads: [RejectedRequest] = []
+    public var rejectedChanges: [RejectedMembershipChange] = []
+    public var rejectedReads: [RejectedRequest] = []
 
     /// Snapshot chunks to store. Report each with `chunkStored`, and the complete snapshot with
     /// `snapshotReceived`.
     public var chunks: [SnapshotChunk] = []
     /// Chunks of this node's snapshot to send to followers.
     public var snapshotSends: [SnapshotSendRequest] = []
-    /// Entries to read back from the log files. Report each result with `Input.recalled`. Reading
+    /// Entries to read back from the log files. Report each result with `Input.readBack`. Reading
     /// them late is safe.
-    public var recalls: [LogReadRequest] = []
+    public var logReads: [LogReadRequest] = []
     /// Intact copies, received from peers, of entries that are corrupt on the local disk. The
     /// caller must rewrite those records.
     public var restored: [Entry] = []

@@ -54,9 +54,9 @@ public enum Input: Hashable, Sendable {
   /// installed.
   case snapshotReceived(SnapshotDescriptor)
   /// The result of a log read: the readable entries, in ascending order.
-  case recalled(LogReadRequest, [Entry])
+  case readBack(LogReadRequest, [Entry])
   /// These entries are corrupt on disk and have no copy in memory.
-  case rotted([LogPosition])
+  case corrupted([LogPosition])
   /// Requests a leadership transfer. Nil selects the best follower. A transfer to the leader itself
   /// starts a new term.
   case transfer(to: NodeID?)

@@ -34,10 +34,10 @@ public struct Limits: Hashable, Sendable {
   /// `bytesInFlight`, so that a slightly slow follower causes no disk reads.
   public var bodyBytes = 32 << 20
   /// Maximum entry bytes read from the log files in one request. Half of `bytesInFlight`.
-  public var recallBytes = 4 << 20
+  public var readBackBytes = 4 << 20
   /// The maximum number of entries read from the log files in one request. It is limited because a
   /// single call to `RaftNode.step` processes all of them.
-  public var recallEntries = 4096
+  public var readBackEntries = 4096
   /// During a snapshot transfer, the leader postpones compaction so that the follower does not need
   /// a second snapshot. It compacts anyway once the log exceeds this many bytes.
   public var pinnedBytes = 256 << 20

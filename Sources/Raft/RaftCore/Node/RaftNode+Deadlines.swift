@@ -9,7 +9,7 @@ extension RaftNode {
     switch role {
     case .follower(let follower):
       let oldest = follower.forwardedReads.values.first
-      let readDeadline = oldest.map { $0.since + settings.electionLeast } ?? .distantFuture
+      let readDeadline = oldest.map { $0.since + settings.minElectionTimeout } ?? .distantFuture
       let isWaiting = mayCampaign || wantsRepair || follower.leader != nil
       return min(readDeadline, isWaiting ? follower.deadline : .distantFuture)
     case .preCandidate(let campaign), .candidate(let campaign):
@@ -56,7 +56,7 @@ extension RaftNode {
     }
     role.leadership?.checkedAt = now
     updateLagThreshold()
-    if now >= contact + settings.electionMost { becomeFollower(nil, in: term) }
+    if now >= contact + settings.maxElectionTimeout { becomeFollower(nil, in: term) }
     checkCommitProgress()
   }
 

@@ -22,7 +22,7 @@ public struct RaftNode: Hashable, Sendable {
   public internal(set) var commit: LogIndex
   /// The highest index that this node has learned is committed since the process started. Unlike
   /// `commit`, it may lie beyond the end of the local log.
-  public internal(set) var chosen: LogIndex
+  public internal(set) var knownCommit: LogIndex
   /// The last index delivered to the state machine through `Effects.committed` or
   /// `Effects.install`.
   public internal(set) var handedOut: LogIndex
@@ -65,7 +65,7 @@ public struct RaftNode: Hashable, Sendable {
   var checksums: [StateChecksum] = []
   /// Whether the state machine is valid. If not, this node votes and stores the log, but neither
   /// leads nor applies entries until it installs another node's snapshot.
-  public internal(set) var stateIsSound: Bool
+  public internal(set) var isStateValid: Bool
   /// Whether the disk lost acknowledged entries. If so, the node no longer votes or campaigns.
   var isRolledBack = false
   /// The peers whose disk was replaced, each with the new disk ID (incarnation) that differs from
@@ -125,7 +125,7 @@ public struct RaftNode: Hashable, Sendable {
   package var clock = LogTime.zero
   /// The record that releases the virtual IP, to be committed before a leadership transfer. Opaque
   /// to Raft. Nil if there is nothing to release.
-  public var farewell: Bytes?
+  public var releaseNotice: Bytes?
 
   /// - Parameters:
   ///   - seed: Seeds the election timeouts. Must differ for every node and every start.
@@ -141,23 +141,23 @@ public struct RaftNode: Hashable, Sendable {
     incarnation = recovered.incarnation
     ballot = recovered.effectiveHardState
     durableHardState = recovered.ballot
-    stateIsSound = recovered.stateIsSound
+    isStateValid = recovered.isStateValid
     possiblyTornFrom = recovered.possiblyTornFrom
     lostEnd = recovered.lostEnd ?? .origin
     log = RaftLog(base: recovered.base, slots: recovered.slots, unloaded: recovered.unloadedWeights)
-    snapshot = recovered.stateIsSound ? recovered.snapshot : nil
+    snapshot = recovered.isStateValid ? recovered.snapshot : nil
     configurations = MembershipHistory(recovered)
     // Compacted entries were committed, even if there is no snapshot of them any more.
     commit = max(recovered.snapshot?.position.index ?? .zero, recovered.base.index)
     // If the snapshot could not be loaded, its index may lie past the end of the log, so cap the
     // commit index there.
-    if !recovered.stateIsSound { commit = min(commit, log.last.index) }
+    if !recovered.isStateValid { commit = min(commit, log.last.index) }
     handedOut = commit
     applied = commit
-    if recovered.stateIsSound, let recorded = recovered.commit {
+    if recovered.isStateValid, let recorded = recovered.commit {
       commit = max(commit, min(recorded, log.last.index))
     }
-    chosen = commit
+    knownCommit = commit
     logTime = recovered.logTime
     random = SeededRandom(seed: seed)
     // Start at a random ID so that replies to a previous process's requests do not match (pitfall
@@ -167,9 +167,9 @@ public struct RaftNode: Hashable, Sendable {
     self.startTime = min(startTime ?? now, now)
     votePromiseUntil = self.startTime
     leaderContact = self.startTime
-    earliestVoteTime = self.startTime + settings.electionLeast
-    startingUntil = now + settings.electionLeast
-    let timeout = random.span(from: settings.electionLeast, to: settings.electionMost)
+    earliestVoteTime = self.startTime + settings.minElectionTimeout
+    startingUntil = now + settings.minElectionTimeout
+    let timeout = random.span(from: settings.minElectionTimeout, to: settings.maxElectionTimeout)
     role = .follower(Follower(leader: nil, deadline: max(now, self.startTime + timeout)))
     reconcile()
   }
@@ -207,8 +207,8 @@ public struct RaftNode: Hashable, Sendable {
     case .snapshotTaken(let snapshot): snapshotWasTaken(snapshot)
     case .chunkStored(let position, let received): chunkWasStored(position, received)
     case .snapshotReceived(let snapshot): install(snapshot)
-    case .recalled(let request, let entries): handleLogRead(entries, of: request)
-    case .rotted(let positions): recordCorruption(of: positions)
+    case .readBack(let request, let entries): handleLogRead(entries, of: request)
+    case .corrupted(let positions): recordCorruption(of: positions)
     case .transfer(let target): beginTransfer(to: target)
     case .peerReset(let peer):
       let commit = commit
@@ -267,7 +267,8 @@ extension RaftNode {
   /// Whether this node may start an election: it is a voter, its state is valid, and its log is
   /// intact and contains every entry known to be committed.
   var mayCampaign: Bool {
-    mayVote && isEligibleVoter && log.faulty.isEmpty && stateIsSound && log.last.index >= chosen
+    mayVote && isEligibleVoter && log.faulty.isEmpty && isStateValid
+      && log.last.index >= knownCommit
       && !isSuspended && log.last >= lostEnd
   }
 
@@ -282,8 +283,9 @@ extension RaftNode {
 
   /// Returns a randomized election deadline (§5.2).
   mutating func nextElectionDeadline() -> Instant {
-    let deadline = now + random.span(from: settings.electionLeast, to: settings.electionMost)
-    return avoided.contains(id) ? deadline + settings.electionLeast : deadline
+    let deadline =
+      now + random.span(from: settings.minElectionTimeout, to: settings.maxElectionTimeout)
+    return avoided.contains(id) ? deadline + settings.minElectionTimeout : deadline
   }
 
   /// Queues a message. It is held back until the current hard state is durable.

@@ -10,7 +10,7 @@ public struct RecoveredRaftState: Hashable, Sendable {
   public var slots: [LogSlot]
   /// False if the snapshot preceding the log is corrupt, so the state could not be loaded.
   /// `snapshot` is then nil or only a descriptor.
-  public var stateIsSound: Bool
+  public var isStateValid: Bool
   /// The commit index, if the node recorded it together with this log. Entries up to here are
   /// applied without waiting for a leader.
   public var commit: LogIndex?
@@ -23,14 +23,14 @@ public struct RecoveredRaftState: Hashable, Sendable {
 
   public init(
     ballot: HardState, incarnation: DiskIncarnation, snapshot: SnapshotDescriptor?,
-    base: LogPosition, slots: [LogSlot], stateIsSound: Bool = true
+    base: LogPosition, slots: [LogSlot], isStateValid: Bool = true
   ) {
     self.ballot = ballot
     self.incarnation = incarnation
     self.snapshot = snapshot
     self.base = base
     self.slots = slots
-    self.stateIsSound = stateIsSound
+    self.isStateValid = isStateValid
   }
 }
 

@@ -81,7 +81,7 @@ public struct LeaderState: Hashable, Sendable {
   /// An upper bound, on the local clock, on when the nodes that elected this leader last had
   /// contact with an earlier leader. No earlier leader can have renewed its lease after this time,
   /// because a renewal needs an acknowledgement from at least one of those nodes.
-  public let heard: Instant
+  public let lastLeaderContact: Instant
   /// The replication progress of every other member.
   public internal(set) var progress: SortedMap<NodeID, Progress>
   /// The log index of the configuration from which `progress` was built.
@@ -117,7 +117,7 @@ public struct LeaderState: Hashable, Sendable {
     at now: Instant
   ) {
     self.termStart = termStart
-    self.heard = lastLeaderContact
+    self.lastLeaderContact = lastLeaderContact
     self.progress = progress
     self.since = now
     checkedAt = now

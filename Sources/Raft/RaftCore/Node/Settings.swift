@@ -6,9 +6,9 @@ public struct Settings: Hashable, Sendable {
   public let heartbeat: TimeSpan
   /// The minimum election timeout (E). A voter also rejects votes for this long after leader
   /// contact (§4.2.3, §9.6).
-  public let electionLeast: TimeSpan
-  /// The maximum election timeout. Timeouts are drawn from `electionLeast ..< electionMost` (§5.2).
-  public let electionMost: TimeSpan
+  public let minElectionTimeout: TimeSpan
+  /// The maximum election timeout. Timeouts are drawn from `minElectionTimeout ..< maxElectionTimeout` (§5.2).
+  public let maxElectionTimeout: TimeSpan
   public let limits: Limits
   /// Whether lease-based reads are enabled (Raft dissertation, §6.4.1). After each heartbeat,
   /// followers then withhold their votes until an election timeout has passed, so the leader can
@@ -20,7 +20,7 @@ public struct Settings: Hashable, Sendable {
   public enum ValidationError: Error, Hashable, Sendable {
     /// The heartbeat interval exceeds a third of the minimum election timeout, so a single lost
     /// message could cause an election.
-    case heartbeatTooSlow(heartbeat: TimeSpan, electionLeast: TimeSpan)
+    case heartbeatTooSlow(heartbeat: TimeSpan, minElectionTimeout: TimeSpan)
     /// The maximum election timeout is less than 4/3 of the minimum, which makes split votes
     /// likely.
     case electionRangeTooNarrow(least: TimeSpan, most: TimeSpan)
@@ -29,25 +29,25 @@ public struct Settings: Hashable, Sendable {
   }
 
   public init(
-    heartbeat: TimeSpan, electionLeast: TimeSpan, electionMost: TimeSpan,
+    heartbeat: TimeSpan, minElectionTimeout: TimeSpan, maxElectionTimeout: TimeSpan,
     limits: Limits = Limits()
   ) throws(ValidationError) {
     guard heartbeat >= .milliseconds(1) else { throw .heartbeatTooFast }
-    guard heartbeat * 3 <= electionLeast else {
-      throw .heartbeatTooSlow(heartbeat: heartbeat, electionLeast: electionLeast)
+    guard heartbeat * 3 <= minElectionTimeout else {
+      throw .heartbeatTooSlow(heartbeat: heartbeat, minElectionTimeout: minElectionTimeout)
     }
-    guard electionLeast * 4 <= electionMost * 3 else {
-      throw .electionRangeTooNarrow(least: electionLeast, most: electionMost)
+    guard minElectionTimeout * 4 <= maxElectionTimeout * 3 else {
+      throw .electionRangeTooNarrow(least: minElectionTimeout, most: maxElectionTimeout)
     }
-    self.init(checked: heartbeat, electionLeast, electionMost, limits)
+    self.init(checked: heartbeat, minElectionTimeout, maxElectionTimeout, limits)
   }
 
   private init(
     checked heartbeat: TimeSpan, _ minTimeout: TimeSpan, _ maxTimeout: TimeSpan, _ limits: Limits
   ) {
     self.heartbeat = heartbeat
-    self.electionLeast = minTimeout
-    self.electionMost = maxTimeout
+    self.minElectionTimeout = minTimeout
+    self.maxElectionTimeout = maxTimeout
     self.limits = limits
   }
 
@@ -63,7 +63,7 @@ public struct Settings: Hashable, Sendable {
 
   /// Returns a copy with different limits.
   public func with(_ limits: Limits) -> Settings {
-    var changed = Settings(checked: heartbeat, electionLeast, electionMost, limits)
+    var changed = Settings(checked: heartbeat, minElectionTimeout, maxElectionTimeout, limits)
     changed.leaseReads = leaseReads
     return changed
   }

@@ -17,8 +17,8 @@ extension RaftNode {
   /// Returns zero if lease reads are disabled or this node may not vote.
   mutating func makeVotePromise() -> TimeSpan {
     guard settings.leaseReads, mayVote else { return .zero }
-    votePromiseUntil = max(votePromiseUntil, now + settings.electionLeast)
-    return settings.electionLeast
+    votePromiseUntil = max(votePromiseUntil, now + settings.minElectionTimeout)
+    return settings.minElectionTimeout
   }
 
   mutating func readByLease(_ requestIDs: [RequestID]) {

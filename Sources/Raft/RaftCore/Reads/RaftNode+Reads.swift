@@ -93,8 +93,8 @@ extension RaftNode {
     advanceCommit(to: min(heartbeat.commit, verified))
     if let agreed = heartbeat.agreed { compare(with: agreed) }
     var reply = HeartbeatReply(
-      round: heartbeat.round, mark: checksums.last, applied: applied, needsState: !stateIsSound,
-      isFit: isFit, loyalty: makeVotePromise())
+      round: heartbeat.round, mark: checksums.last, applied: applied, needsState: !isStateValid,
+      isFit: isFit, stickiness: makeVotePromise())
     reply.isFallback = isFallback
     // The reply promises nothing about the disk, so it does not wait for the hard state, and a slow
     // sync costs the leader neither its quorum nor its lease. A crash may make this node forget the
@@ -109,11 +109,11 @@ extension RaftNode {
     // Read only these fields. Retaining the whole progress value would force a copy in the update
     // below.
     let before = role.leadership?.progress[peer].map { (needsState: $0.needsState, mark: $0.mark) }
-    let electionLeast = settings.electionLeast
+    let minElectionTimeout = settings.minElectionTimeout
     role.leadership?.progress.update(peer) { progress in
       if let sentAt {
         progress.contact = max(progress.contact ?? sentAt, sentAt)
-        progress.recordVotePromise(min(reply.loyalty, electionLeast), from: sentAt)
+        progress.recordVotePromise(min(reply.stickiness, minElectionTimeout), from: sentAt)
       }
       guard reply.round >= progress.round else { return }
       // Overwrite these fields with the latest reply instead of taking the maximum, because a
@@ -181,7 +181,7 @@ extension RaftNode {
   mutating func reject(_ origin: ReadQueue.ReadRequester, _ reason: RejectionReason) {
     switch origin {
     case .local(let requestID):
-      effects.refusedReads.append(RejectedRequest(ticket: requestID, reason: reason))
+      effects.rejectedReads.append(RejectedRequest(ticket: requestID, reason: reason))
     case .peer(let peer, let requestID):
       send(.readIndexReply(ReadIndexReply(ticket: requestID, index: nil)), to: peer)
     }
@@ -201,7 +201,7 @@ extension RaftNode {
   /// Rejects reads whose read index request got no reply within an election timeout.
   mutating func expireForwardedReads(_ follower: Follower) {
     guard !follower.forwardedReads.isEmpty else { return }
-    let (now, timeout) = (now, settings.electionLeast)
+    let (now, timeout) = (now, settings.minElectionTimeout)
     let lost = role.follower?.forwardedReads.removeAll { now >= $1.since + timeout } ?? []
     for (_, query) in lost {
       for requestID in query.requestIDs { reject(.local(requestID), .notLeader) }

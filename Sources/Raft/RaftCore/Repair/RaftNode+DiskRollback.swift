@@ -25,5 +25,5 @@ extension RaftNode {
   /// campaign while its own log does. This matters only if a majority of the disks were rolled
   /// back. The cluster then waits for a node that still has the committed entries, instead of
   /// losing them.
-  mutating func noteCommitted(_ index: LogIndex) { chosen = max(chosen, index) }
+  mutating func noteCommitted(_ index: LogIndex) { knownCommit = max(knownCommit, index) }
 }

@@ -11,7 +11,7 @@ extension RaftNode {
 
   mutating func recordApplied(_ index: LogIndex, _ checksum: StateChecksum?) {
     applied = max(applied, index)
-    guard stateIsSound, let checksum, checksum != checksums.last else { return }
+    guard isStateValid, let checksum, checksum != checksums.last else { return }
     checksums.append(checksum)
     if checksums.count > Self.checksumHistorySize { checksums.removeFirst() }
     compareChecksums(at: checksum.index)
@@ -54,17 +54,17 @@ extension RaftNode {
   /// still no checksum is shared by a quorum.
   mutating func checkConflictTimeout(_ leadership: CopyOnWriteBox<LeaderState>) {
     guard let checksumConflict = leadership.checksumConflict,
-      now >= checksumConflict.since + settings.electionMost * 10
+      now >= checksumConflict.since + settings.maxElectionTimeout * 10
     else { return }
     effects.divergence = checksumConflict.index
   }
 
   /// Quarantines the local state if its checksum differs from the one that a quorum agreed on.
   mutating func compare(with agreed: StateChecksum) {
-    guard stateIsSound, let own = checksums.last(where: { $0.index == agreed.index }),
+    guard isStateValid, let own = checksums.last(where: { $0.index == agreed.index }),
       own.hash != agreed.hash
     else { return }
-    stateIsSound = false
+    isStateValid = false
     checksums = []
     effects.quarantine = StateHashMismatch(found: own, agreed: agreed)
     if isLeader { becomeFollower(nil, in: term) }

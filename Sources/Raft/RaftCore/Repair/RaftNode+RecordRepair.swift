@@ -6,7 +6,7 @@ internal import RaftTypes
 // only to replay the log or at its next startup.
 extension RaftNode {
   /// The delay between repair requests. Entries compacted in the meantime need no repair.
-  private var repairRetryInterval: TimeSpan { settings.electionMost * 10 }
+  private var repairRetryInterval: TimeSpan { settings.maxElectionTimeout * 10 }
 
   mutating func recordCorruption(of positions: [LogPosition]) {
     for position in positions where log.slot(at: position.index) == .onDisk(position) {
@@ -40,10 +40,11 @@ extension RaftNode {
 
   private mutating func requestCorruptEntries(from peer: NodeID) {
     let known = role.leadership?.progress[peer]?.match ?? log.last.index
-    let wanted = corruptEntries.keys.prefix { $0 <= known }.prefix(RepairRequest.most).compactMap {
-      index in
-      corruptEntries[index].map { LogPosition(term: $0, index: index) }
-    }
+    let wanted = corruptEntries.keys.prefix { $0 <= known }.prefix(RepairRequest.maxPositions)
+      .compactMap {
+        index in
+        corruptEntries[index].map { LogPosition(term: $0, index: index) }
+      }
     if !wanted.isEmpty { send(.repairRequest(RepairRequest(wanted: wanted)), to: peer) }
   }
 

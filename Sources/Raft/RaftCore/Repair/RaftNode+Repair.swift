@@ -61,7 +61,7 @@ extension RaftNode {
   }
 
   mutating func requestRepair(from peer: NodeID) {
-    let wanted = log.faulty.prefix(RepairRequest.most).compactMap { index in
+    let wanted = log.faulty.prefix(RepairRequest.maxPositions).compactMap { index in
       log.term(at: index).map { LogPosition(term: $0, index: index) }
     }
     send(.repairRequest(RepairRequest(wanted: wanted)), to: peer)

@@ -5,7 +5,7 @@ public import RaftTypes
 public enum LogReadCache: Hashable, Sendable {
   case none
   /// A read of this range is in flight.
-  case asked(first: LogPosition, last: LogPosition)
+  case requested(first: LogPosition, last: LogPosition)
   /// Consecutive entries that have been read and are ready for use.
   case here([Entry])
   /// The entry of this position could not be read.
@@ -13,7 +13,7 @@ public enum LogReadCache: Hashable, Sendable {
 
   /// Whether `request` is the read currently in flight.
   func awaits(_ request: LogReadRequest) -> Bool {
-    guard case .asked(let first, let last) = self else { return false }
+    guard case .requested(let first, let last) = self else { return false }
     return request.positions.first == first && request.positions.last == last
   }
 

@@ -44,7 +44,7 @@ public struct Progress: Hashable, Sendable {
     public var snapshot: SnapshotDescriptor
     /// Bytes the follower is known to hold.
     public var received: UInt64
-    public var askedAt: Instant
+    public var requestedAt: Instant
     /// The unacknowledged append sent during this snapshot transfer, if any. A follower that needs
     /// a snapshot only because its state machine is invalid still receives log entries.
     public var besides: InFlightAppend?
@@ -60,10 +60,10 @@ public struct Progress: Hashable, Sendable {
       public let sentAt: Instant
     }
 
-    init(snapshot: SnapshotDescriptor, received: UInt64, askedAt: Instant) {
+    init(snapshot: SnapshotDescriptor, received: UInt64, requestedAt: Instant) {
       self.snapshot = snapshot
       self.received = received
-      self.askedAt = askedAt
+      self.requestedAt = requestedAt
     }
   }
 
@@ -112,7 +112,13 @@ public struct Progress: Hashable, Sendable {
 
   /// Whether the follower can advance only once the leader has read from its own disk.
   var needsLeadersDisk: Bool {
-    if case .asked = readCache { true } else if case .snapshotting = flow { true } else { false }
+    if case .requested = readCache {
+      true
+    } else if case .snapshotting = flow {
+      true
+    } else {
+      false
+    }
   }
 
   /// Records that the follower has durably stored all entries up to `index`.

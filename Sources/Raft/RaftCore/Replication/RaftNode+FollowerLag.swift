@@ -18,7 +18,7 @@ extension RaftNode {
       }
       // A follower may reconnect with a rolled-back disk, so it must acknowledge an append before
       // it counts.
-      return now < contact + settings.electionMost && !progress.isUnconfirmed
+      return now < contact + settings.maxElectionTimeout && !progress.isUnconfirmed
         && !progress.needsState
         && progress.match >= leadership.lagThreshold.requiredIndex
     }
@@ -34,7 +34,7 @@ extension RaftNode {
   /// Advances the index that followers must reach to count as up to date. Called once per heartbeat
   /// interval.
   mutating func updateLagThreshold() {
-    let (now, commit, interval) = (now, commit, settings.electionLeast)
+    let (now, commit, interval) = (now, commit, settings.minElectionTimeout)
     role.leadership?.lagThreshold.advance(commit, at: now, every: interval)
   }
 }

@@ -31,13 +31,13 @@ extension RaftNode {
     let cached = cache.entries(from: position, limit: limit)
     guard cached.isEmpty else { return cached }
     switch cache {
-    case .asked(let first, let last) where first <= position && position <= last: break
+    case .requested(let first, let last) where first <= position && position <= last: break
     case .lost(position, _): break
-    case .none, .asked, .here, .lost:
+    case .none, .requested, .here, .lost:
       let positions = log.onDisk(from: next, settings.limits)
       guard let first = positions.first, let last = positions.last else { break }
-      effects.recalls.append(LogReadRequest(.replication(to: peer), positions))
-      role.leadership?.progress.update(peer) { $0.readCache = .asked(first: first, last: last) }
+      effects.logReads.append(LogReadRequest(.replication(to: peer), positions))
+      role.leadership?.progress.update(peer) { $0.readCache = .requested(first: first, last: last) }
     }
     return []
   }
@@ -69,7 +69,8 @@ extension RaftNode {
 
   /// Allows a failed log read to be retried after an election timeout.
   mutating func retryFailedRead(for peer: NodeID, _ progress: Progress) {
-    guard case .lost(_, let failedAt) = progress.readCache, now >= failedAt + settings.electionMost
+    guard case .lost(_, let failedAt) = progress.readCache,
+      now >= failedAt + settings.maxElectionTimeout
     else { return }
     role.leadership?.progress.update(peer) { $0.readCache = .none }
   }
@@ -86,7 +87,7 @@ extension RaftNode {
       wanted.append(position)
     }
     repairing.append(peer)
-    effects.recalls.append(LogReadRequest(.repair(of: peer), wanted))
+    effects.logReads.append(LogReadRequest(.repair(of: peer), wanted))
   }
 
   private mutating func sendRepairReply(to peer: NodeID, with entries: [Entry]) {
@@ -104,17 +105,17 @@ extension RaftNode {
     let next = handedOut.next
     guard case .onDisk(let position)? = log.slot(at: next) else { return [] }
     switch replay {
-    case .asked(position, _): return []
+    case .requested(position, _): return []
     case .here(let entries) where entries.first?.position == position:
       replay = .none
       return entries
-    case .lost(position, let failedAt) where now < failedAt + settings.electionMost: return []
-    case .none, .asked, .here, .lost:
+    case .lost(position, let failedAt) where now < failedAt + settings.maxElectionTimeout: return []
+    case .none, .requested, .here, .lost:
       // A start can leave entries on disk that are not committed.
       let positions = log.onDisk(from: next, settings.limits).filter { $0.index <= commit }
       guard let last = positions.last else { return [] }
-      replay = .asked(first: position, last: last)
-      effects.recalls.append(LogReadRequest(.application, positions))
+      replay = .requested(first: position, last: last)
+      effects.logReads.append(LogReadRequest(.application, positions))
       return []
     }
   }

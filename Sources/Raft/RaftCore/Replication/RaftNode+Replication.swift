@@ -69,7 +69,8 @@ extension RaftNode {
     case .probing(let probing): probe(peer, probing)
     case .replicating(let pipeline):
       if !pipeline.flights.isEmpty,
-        now >= pipeline.movedAt + (pipeline.isInDoubt ? settings.heartbeat : settings.electionLeast)
+        now >= pipeline.movedAt
+          + (pipeline.isInDoubt ? settings.heartbeat : settings.minElectionTimeout)
       {
         checkForLoss(pipeline, of: peer)
       } else if pipeline.next <= log.base.index
@@ -79,7 +80,7 @@ extension RaftNode {
       } else if pipeline.next <= log.last.index {
         fill(pipeline, of: peer)
       } else if progress.applied < min(commit, progress.match),
-        now >= pipeline.movedAt + settings.electionLeast
+        now >= pipeline.movedAt + settings.minElectionTimeout
       {
         // The follower stores committed entries but is not applying them. Either a restart or an
         // election made it forget how far its log matches the leader's, or its disk lost data. A
@@ -114,7 +115,7 @@ extension RaftNode {
       case .snapshotting(var transfer) = progress.flow, progress.match >= log.base.index
     else { return }
     if let flight = transfer.besides, progress.match < flight.last,
-      now < flight.sentAt + max(settings.electionLeast, transfer.timeout)
+      now < flight.sentAt + max(settings.minElectionTimeout, transfer.timeout)
     {
       return
     }

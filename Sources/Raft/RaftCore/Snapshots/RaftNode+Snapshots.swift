@@ -7,7 +7,7 @@ extension RaftNode {
   /// Records a durable local snapshot and compacts the log that it covers.
   mutating func snapshotWasTaken(_ taken: SnapshotDescriptor) {
     // Ignore a snapshot that was started before the state was found to have diverged.
-    guard stateIsSound else { return }
+    guard isStateValid else { return }
     precondition(
       taken.position.index <= handedOut && taken.position.index > .zero,
       "RaftNode \(id): snapshot \(taken.position) of what was not applied (\(handedOut))")
@@ -42,7 +42,7 @@ extension RaftNode {
     let now = now
     role.leadership?.progress.update(peer) {
       $0.flow = .snapshotting(
-        Progress.SnapshotTransfer(snapshot: snapshot, received: 0, askedAt: now))
+        Progress.SnapshotTransfer(snapshot: snapshot, received: 0, requestedAt: now))
       $0.readCache = .none
     }
     effects.snapshotSends.append(SnapshotSendRequest(to: peer, snapshot: snapshot, offset: 0))
@@ -52,14 +52,14 @@ extension RaftNode {
   mutating func continueSnapshot(for peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
     // Only a follower that responds can be slow. One that was down must not wait when it returns.
     let contact = role.leadership?.progress[peer]?.contact
-    let isResponsive = contact.map { now < $0 + settings.electionMost } ?? false
-    let timeout = max(settings.electionMost, isResponsive ? transfer.timeout : .zero)
-    guard now >= transfer.askedAt + timeout else { return }
+    let isResponsive = contact.map { now < $0 + settings.maxElectionTimeout } ?? false
+    let timeout = max(settings.maxElectionTimeout, isResponsive ? transfer.timeout : .zero)
+    guard now >= transfer.requestedAt + timeout else { return }
     if let snapshot, snapshot.position.index > transfer.snapshot.position.index {
       beginSnapshot(for: peer)
     } else {
       var retry = transfer
-      (retry.askedAt, retry.isRepeated) = (now, true)
+      (retry.requestedAt, retry.isRepeated) = (now, true)
       retry.timeout = isResponsive ? min(timeout * 2, Limits.slowestSync * 2) : .zero
       sendNextWindow(peer, retry)
       requestNewerSnapshotIfNeeded(for: peer, transfer)
@@ -78,7 +78,7 @@ extension RaftNode {
   ) {
     guard transfer.received == 0, commit > transfer.snapshot.position.index,
       let progress = role.leadership?.progress[peer], progress.needsState,
-      let contact = progress.contact, now < contact + settings.electionMost
+      let contact = progress.contact, now < contact + settings.maxElectionTimeout
     else { return }
     effects.snapshotWanted = true
   }
@@ -89,7 +89,7 @@ extension RaftNode {
       // The follower has only now stored a chunk of an earlier transfer, and has dropped this one's
       // meanwhile. The timeout has grown while its disk hung.
       guard transfer.received == 0, transfer.isRepeated else { return }
-      transfer.askedAt = now
+      transfer.requestedAt = now
       return sendNextWindow(peer, transfer)
     }
     // If the follower reports fewer received bytes than before, either the reply is stale or the
@@ -97,8 +97,8 @@ extension RaftNode {
     let isNew = reply.received > transfer.received
     transfer.received = reply.received
     if isNew {
-      if !transfer.isRepeated { transfer.timeout = now.since(transfer.askedAt) * 2 }
-      (transfer.askedAt, transfer.isRepeated) = (now, false)
+      if !transfer.isRepeated { transfer.timeout = now.since(transfer.requestedAt) * 2 }
+      (transfer.requestedAt, transfer.isRepeated) = (now, false)
       role.leadership?.progress.update(peer) { [now] in $0.storedAt = now }
       sendNextWindow(peer, transfer)
     } else {
@@ -131,7 +131,7 @@ extension RaftNode {
   private func needs(_ snapshot: SnapshotDescriptor) -> Bool {
     let index = snapshot.position.index
     return index > commit || (log.faulty.first.map { $0 <= index } ?? false)
-      || (!stateIsSound && index >= log.base.index)
+      || (!isStateValid && index >= log.base.index)
   }
 
   mutating func chunkWasStored(_ position: LogPosition, _ received: UInt64) {
@@ -150,7 +150,7 @@ extension RaftNode {
     // Ignore the snapshot if this node has become leader since it was sent. It comes from an
     // earlier term, and a leader never needs such a snapshot.
     guard !isLeader else { return }
-    stateIsSound = true
+    isStateValid = true
     checksums = []
     let follows = log.holds(received.position)
     configurations.reset(to: received, keepingTail: follows)

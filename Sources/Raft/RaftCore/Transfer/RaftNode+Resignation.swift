@@ -20,7 +20,7 @@ extension RaftNode {
   /// another leader. A silent voter counts in their favor, because only its link to this node may
   /// be down. If they cannot, this leader stays, since it still serves reads.
   private var diskThatBlocksOtherQuorum: NodeID? {
-    let timeout = max(Limits.commitStall, settings.electionMost * 2)
+    let timeout = max(Limits.commitStall, settings.maxElectionTimeout * 2)
     guard case .leader(let leadership) = role, let membership,
       now >= leadership.commitTiming.advancedAt + timeout
     else { return nil }
@@ -28,7 +28,7 @@ extension RaftNode {
     // A disk that has stored the waiting entry can still hang before followers have read it.
     let isOwnDiskStuck = log.durable < waiting || (hasFailedDisk && log.durable < log.last.index)
     func isResponsive(_ voter: NodeID) -> Bool {
-      leadership.progress[voter]?.contact.map { now < $0 + settings.electionMost } ?? false
+      leadership.progress[voter]?.contact.map { now < $0 + settings.maxElectionTimeout } ?? false
     }
     // A follower also reports that it is unfit if it is a witness or drained. Such a node still
     // stores what it receives.

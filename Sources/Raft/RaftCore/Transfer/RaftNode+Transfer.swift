@@ -21,7 +21,7 @@ extension RaftNode {
   }
 
   /// How long a successor may take to store what this leader has.
-  package var catchUpTimeout: TimeSpan { settings.electionLeast + syncAllowance }
+  package var catchUpTimeout: TimeSpan { settings.minElectionTimeout + syncAllowance }
 
   /// Each stage of a transfer waits for up to two syncs of the successor. The leader allows it the
   /// time that a quorum needs, so a transfer fails only if the successor is slower than the rest.
@@ -79,7 +79,7 @@ extension RaftNode {
     var best: (id: NodeID, rank: Int, match: LogIndex)?
     for (peer, progress) in leadership.progress where membership?.isVoter(peer) == true {
       // A voter on a new disk cannot campaign until the configuration has that disk.
-      guard let contact = progress.contact, now < contact + settings.electionLeast,
+      guard let contact = progress.contact, now < contact + settings.minElectionTimeout,
         changedDisks[peer] == nil, isCandidate(peer)
       else { continue }
       let rank =
@@ -102,11 +102,12 @@ extension RaftNode {
       else { return }
       effects.relinquish = true
       leaseFrom = nil
-      guard let farewell else { return handOver(to: target, parked) }
-      self.farewell = nil
+      guard let releaseNotice else { return handOver(to: target, parked) }
+      self.releaseNotice = nil
       let deadline = now + catchUpTimeout
       role.leadership?.transfer = .releasingAddress(to: target, deadline: deadline, parked: parked)
-      appendAsLeader([Proposal(ticket: 0, payload: .address(farewell))], logTime, announce: false)
+      appendAsLeader(
+        [Proposal(ticket: 0, payload: .address(releaseNotice))], logTime, announce: false)
     case .releasingAddress(let target, _, let parked):
       guard leadership.progress[target]?.match == log.last.index, commit == log.last.index
       else { return }
@@ -115,7 +116,7 @@ extension RaftNode {
   }
 
   private mutating func handOver(to target: NodeID, _ parked: [Proposal]) {
-    let deadline = now + settings.electionMost + syncAllowance
+    let deadline = now + settings.maxElectionTimeout + syncAllowance
     role.leadership?.transfer = .handedOver(to: target, deadline: deadline, parked: parked)
     send(.timeoutNow(TimeoutNow(lastLog: log.last)), to: target)
   }

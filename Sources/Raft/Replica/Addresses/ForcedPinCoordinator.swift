@@ -104,7 +104,8 @@ struct ForcedPinCoordinator: Sendable {
     }
     let since = leaderlessSince ?? node.now
     leaderlessSince = since
-    return loggedEntries == nil && node.now >= since + node.settings.consensus.electionMost * 2
+    return loggedEntries == nil
+      && node.now >= since + node.settings.consensus.maxElectionTimeout * 2
   }
 
   /// Reads a bounded part of the unapplied log.
@@ -133,7 +134,7 @@ struct ForcedPinCoordinator: Sendable {
     _ call: ClientCall, _ name: String, isPinned: Bool, _ preview: AddressTablePreview,
     _ node: inout ReplicaState
   ) throws(ClientError) -> IPAddress {
-    guard node.core.stateIsSound else { throw .corruptState }
+    guard node.core.isStateValid else { throw .corruptState }
     if let rejection = preview.rejection(of: call.request, by: call.caller) {
       throw ClientError(rejection)
     }

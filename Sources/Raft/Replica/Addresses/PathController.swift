@@ -57,7 +57,7 @@ struct PathController: Sendable {
   mutating func hostChanged(
     _ address: IPAddress, _ services: ServiceAddressController, at now: Instant
   ) {
-    monitor.setServing(address, services.isSound(address), at: now)
+    monitor.setServing(address, services.isLocallyHealthy(address), at: now)
   }
 
   mutating func probed(_ result: PathReport, _ node: inout ReplicaState) {

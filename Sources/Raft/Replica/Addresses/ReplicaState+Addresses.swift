@@ -18,7 +18,7 @@ extension ReplicaState {
     guard case .leader(let leadership) = core.role else { return view }
     view.responsive = view.members.filter { member in
       guard let contact = leadership.progress[member]?.contact else { return member == settings.id }
-      return now < contact + settings.consensus.electionMost
+      return now < contact + settings.consensus.maxElectionTimeout
     }
     // A leader in between, including this node, may have had later evidence.
     if leaderContact?.term == precedingTerm { view.previousLeader = leaderContact }
@@ -38,7 +38,7 @@ extension ReplicaState {
   }
 
   mutating func recordLeaderContact(in term: Term, at time: Instant) {
-    leaderLoss.recordContact(in: term, at: time, window: settings.consensus.electionMost * 3)
+    leaderLoss.recordContact(in: term, at: time, window: settings.consensus.maxElectionTimeout * 3)
   }
 
   /// Nil until the log has an entry of a known leader's term.
@@ -73,6 +73,7 @@ extension ReplicaState {
 
 extension ReplicaSettings {
   var addressTiming: ServiceAddressTiming {
-    ServiceAddressTiming(maxElectionTimeout: consensus.electionMost, heartbeat: consensus.heartbeat)
+    ServiceAddressTiming(
+      maxElectionTimeout: consensus.maxElectionTimeout, heartbeat: consensus.heartbeat)
   }
 }

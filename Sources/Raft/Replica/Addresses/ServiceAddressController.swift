@@ -97,7 +97,7 @@ struct ServiceAddressController: Sendable {
 
   func isServing(_ address: IPAddress) -> Bool { holder.isServing(address) }
 
-  func isSound(_ address: IPAddress) -> Bool { holder.isSound(address) }
+  func isLocallyHealthy(_ address: IPAddress) -> Bool { holder.isLocallyHealthy(address) }
 
   mutating func setPaths(_ verdicts: SortedMap<IPAddress, PathVerdict>, at now: Instant) {
     holder.setPaths(verdicts, at: now)
@@ -260,8 +260,9 @@ struct ServiceAddressController: Sendable {
     guard let report = holder.takeDueReport(applied: applied, at: node.now) else { return }
     let call = ClientCall(
       .services(.report(report)),
-      timeoutMilliseconds: UInt32(clamping: node.settings.consensus.electionMost.milliseconds),
-      caller: node.store.asksWhoCalls ? .cluster : nil)
+      timeoutMilliseconds: UInt32(
+        clamping: node.settings.consensus.maxElectionTimeout.milliseconds),
+      caller: node.store.requiresAuthentication ? .cluster : nil)
     requests.begin(call, .selfIssued, &node)
   }
 

@@ -35,13 +35,14 @@ struct VIPController: Sendable {
   private var tickles = TickleACKSchedule()
 
   init(_ settings: ReplicaSettings, at now: Instant) {
-    ownership = VIPOwnershipStateMachine(lease: settings.consensus.electionLeast.shortened, at: now)
+    ownership = VIPOwnershipStateMachine(
+      lease: settings.consensus.minElectionTimeout.shortened, at: now)
     leasePolicy = settings.addressLeasePolicy
     flowPublisher = VIPConnectionPublisher(interval: settings.consensus.heartbeat)
   }
 
   var isHeld: Bool { ownership.isHolding }
-  var isOnInterface: Bool { leasePolicy?.tier == .gate || leasePolicy?.tier == .lifetime }
+  var isOnInterface: Bool { leasePolicy?.tier == .fence || leasePolicy?.tier == .lifetime }
 
   var nextDeadline: Instant {
     guard isHeld else { return ownership.nextDeadline }
@@ -58,7 +59,9 @@ struct VIPController: Sendable {
   func publishClaim(_ node: inout ReplicaState) {
     guard let leasePolicy else { return }
     node.core.claim =
-      VIPClaim(node: node.settings.id, tier: leasePolicy.tier, linger: leasePolicy.linger)
+      VIPClaim(
+        node: node.settings.id, tier: leasePolicy.tier, releaseDelay: leasePolicy.releaseDelay
+      )
       .encoded()[...]
   }
 
@@ -72,7 +75,7 @@ struct VIPController: Sendable {
   /// Only the fence silences a connection at once, and a transfer would end it anyway.
   private mutating func updatePausePolicy(_ node: inout ReplicaState) {
     ownership.mayPause =
-      (isHeld || ownership.isPaused) && leasePolicy?.tier == .gate && node.core.takesProposals
+      (isHeld || ownership.isPaused) && leasePolicy?.tier == .fence && node.core.takesProposals
       && !node.isHandingOver && !node.isLeaving
   }
 
@@ -100,9 +103,9 @@ struct VIPController: Sendable {
     else { return }
     var from = Instant(nanoseconds: 0)
     if leasePolicy.waitsForPreviousHolder {
-      let linger = node.store.addresses.linger(
+      let releaseDelay = node.store.addresses.releaseDelay(
         before: term, for: node.settings.id, released: released)
-      if linger > .zero { from = leadership.heard + linger.stretched }
+      if releaseDelay > .zero { from = leadership.lastLeaderContact + releaseDelay.stretched }
     }
     handle(.mayHold(term, from: from), &node)
   }
@@ -118,7 +121,7 @@ struct VIPController: Sendable {
   /// its host may keep using the address after a failure. If the new policy lengthens that time,
   /// the leader releases the address.
   mutating func leasePolicyChanged(_ new: AddressLeasePolicy, _ node: inout ReplicaState) {
-    let isWeaker = new.linger > leasePolicy?.linger ?? .zero
+    let isWeaker = new.releaseDelay > leasePolicy?.releaseDelay ?? .zero
     leasePolicy = new
     publishClaim(&node)
     if isWeaker, node.core.isLeader { relinquish(in: node.core.term, &node) }
@@ -169,7 +172,7 @@ struct VIPController: Sendable {
     let held = (failoverRecord(&node)?.encoded() ?? VIPClaimEvent.held.encoded())[...]
     node.queue.proposals.append(
       Proposal(ticket: ReplicaState.internalRequestID, payload: .address(held)))
-    node.core.farewell = VIPClaimEvent.released.encoded()[...]
+    node.core.releaseNotice = VIPClaimEvent.released.encoded()[...]
     lastHeldTerm = node.core.term
     let flows = previousHolderFlows.inherit(in: node.core.term, adding: closedFlows.take())
     tickles = TickleACKSchedule(flows, at: node.now)
@@ -187,10 +190,10 @@ struct VIPController: Sendable {
   }
 
   /// Queues a virtual IP action for the host. An attempt to acquire the address (`.claim`) also
-  /// discards the log entry prepared to announce its release (`farewell`). The attempt can still
+  /// discards the log entry prepared to announce its release (`releaseNotice`). The attempt can still
   /// succeed until its lease expires, so the log must not show the address as released.
   private func perform(_ action: VIPHostAction, _ node: inout ReplicaState) {
-    if case .claim = action { node.core.farewell = nil }
+    if case .claim = action { node.core.releaseNotice = nil }
     node.effects.address.append(action)
   }
 
@@ -232,7 +235,7 @@ struct VIPController: Sendable {
     }
     let hasStandby = others.contains { _, progress in
       guard let contact = progress.contact else { return false }
-      return progress.isFit && node.now < contact + node.settings.consensus.electionMost
+      return progress.isFit && node.now < contact + node.settings.consensus.maxElectionTimeout
     }
     guard !others.isEmpty, !hasStandby else { return nil }
     return NodeCondition(

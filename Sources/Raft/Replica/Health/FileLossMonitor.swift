@@ -34,7 +34,7 @@ struct FileLossMonitor: Sendable {
       node.effects.events.append(.lostFiles(loss))
     case .stateNeeded(let adoptions): request = adoptions
     case .stateWritten(let snapshot):
-      guard node.core.stateIsSound, snapshot.position.index <= node.store.appliedIndex else {
+      guard node.core.isStateValid, snapshot.position.index <= node.store.appliedIndex else {
         return
       }
       snapshots.repairer.supersede(through: snapshot.position)

@@ -89,7 +89,7 @@ struct ClusterStatusCollector: Sendable {
     let members = node.core.membership?.members ?? SortedMap()
     var nodes = members.values.map { member in
       var status = reports[member.id]?.status ?? Self.unreachable(member)
-      status.standing = node.memberStatus(of: member.id)
+      status.memberStatus = node.memberStatus(of: member.id)
       return status
     }
     if members[own.id] == nil { nodes.append(own) }
@@ -143,7 +143,7 @@ struct ClusterStatusCollector: Sendable {
       appliedIndex: node.store.appliedIndex,
       snapshotIndex: node.core.snapshot?.position.index ?? .zero, stateHash: node.store.stateHash,
       revision: node.store.revision, keys: UInt64(node.store.statistics.keys),
-      diskBytes: node.diskBytes, reachable: true, standing: node.memberStatus(of: id))
+      diskBytes: node.diskBytes, reachable: true, memberStatus: node.memberStatus(of: id))
     status.details = host?.details
     status.makesBackups = node.settings.makesBackups
     status.conditions = (host?.conditions ?? []) + duplicates.conditions(of: id, at: node.now)
@@ -182,7 +182,7 @@ struct ClusterStatusCollector: Sendable {
         "\(corrupt) that has lost its last entries, up to index \(node.core.lostEnd.index.number), "
           + "and votes only for a node that has them")
     }
-    if !node.core.stateIsSound {
+    if !node.core.isStateValid {
       add(.stateCorrupt, "has a corrupt state, and serves no reads until it is replaced")
     }
     if let bound = backupComparison.rollback, node.store.revision < bound {
@@ -211,7 +211,7 @@ struct ClusterStatusCollector: Sendable {
 
 extension ReplicaState {
   fileprivate func memberStatus(of node: NodeID) -> MemberStatus {
-    core.membership.map { MemberStatus(of: node, in: $0) } ?? .stranger
+    core.membership.map { MemberStatus(of: node, in: $0) } ?? .nonMember
   }
 
   fileprivate var statusRole: NodeStatus.Role {

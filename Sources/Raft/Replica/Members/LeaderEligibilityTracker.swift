@@ -35,8 +35,8 @@ struct LeaderEligibilityTracker: Sendable {
   /// to sync. During such a delay, the followers' acknowledgments are enough to commit entries. A
   /// shorter timeout would transfer leadership and move the virtual IP needlessly.
   init(_ settings: Settings) {
-    stallTimeout = max(settings.electionLeast, .seconds(2))
-    minBackoff = settings.electionMost * 2
+    stallTimeout = max(settings.minElectionTimeout, .seconds(2))
+    minBackoff = settings.maxElectionTimeout * 2
     backoff = minBackoff
   }
 

@@ -36,7 +36,7 @@ enum LeaderTransferEligibility {
     for (peer, progress) in leadership.progress
     where peer == target ?? peer && node.core.membership?.isVoter(peer) == true {
       guard let contact = progress.contact,
-        node.now < contact + node.settings.consensus.electionLeast
+        node.now < contact + node.settings.consensus.minElectionTimeout
       else {
         hasSilent = hasSilent || progress.contact == nil
         continue

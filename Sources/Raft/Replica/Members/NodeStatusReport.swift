@@ -44,7 +44,7 @@ extension NodeStatusReport {
     holdsAddress = try reader.readBool()
     status = try NodeStatus(from: &reader)
     var voters: [NodeID] = []
-    for _ in 0..<(try reader.readCount(limit: Membership.most)) {
+    for _ in 0..<(try reader.readCount(limit: Membership.maxMembers)) {
       voters.append(NodeID(try reader.readUInt64()))
     }
     upToDateVoters = voters

@@ -71,7 +71,7 @@ struct PeerTracker: Sendable {
       where members[id] == nil { members[id] = member }
     }
     for (id, member) in connected where members[id] == nil && node.core.isLeader {
-      removed[id] = (member, node.now + node.settings.consensus.electionMost * 2)
+      removed[id] = (member, node.now + node.settings.consensus.maxElectionTimeout * 2)
     }
     connected = members
     for (id, former) in removed where members[id] == nil { members[id] = former.member }

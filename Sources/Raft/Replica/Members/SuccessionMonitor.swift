@@ -21,7 +21,7 @@ struct SuccessionMonitor: Sendable {
 
   /// Returns whether the others have committed without this node, are too few, or took too long.
   mutating func reconcile(_ node: inout ReplicaState) -> Bool {
-    let (now, timeout) = (node.now, node.settings.consensus.electionMost)
+    let (now, timeout) = (node.now, node.settings.consensus.maxElectionTimeout)
     guard now < began + max(Limits.succession, timeout * 4) else { return true }
     let canOthersCommit = node.areOthersQuorum { now < (lastReports[$0] ?? began) + timeout }
     if haveOthersCommitted || !canOthersCommit {

@@ -96,7 +96,7 @@ struct ClientRequestCoordinator: Sendable {
       return hold(requestID, &node)
     }
     if !node.isLive, call.needsLiveLevel { return enqueue(requestID, &node) }
-    if node.store.asksWhoCalls, let denial = call.denial(&node) {
+    if node.store.requiresAuthentication, let denial = call.denial(&node) {
       return fail(requestID, ClientError(denial), &node)
     }
     if let pipeline = call.call.pipeline, !admit(requestID, call, of: pipeline, &node) { return }
@@ -276,7 +276,7 @@ struct ClientRequestCoordinator: Sendable {
     _ requestID: RequestID, _ call: InFlightCall, _ consistency: Consistency,
     _ node: inout ReplicaState
   ) {
-    guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
+    guard node.core.isStateValid else { return fail(requestID, .corruptState, &node) }
     if consistency == .stale {
       guard !node.isIsolated else { return fail(requestID, .isolated, &node) }
       // Serve the stale read locally only if this node knows which index it must apply first (see
@@ -296,7 +296,7 @@ struct ClientRequestCoordinator: Sendable {
   }
 
   mutating func handleReadReady(_ read: ConfirmedRead, _ node: inout ReplicaState) {
-    guard node.core.stateIsSound else { return fail(read.ticket, .corruptState, &node) }
+    guard node.core.isStateValid else { return fail(read.ticket, .corruptState, &node) }
     let index = max(read.index, calls.minIndex(of: read.ticket) ?? .zero)
     guard index <= node.store.appliedIndex else {
       guard calls.stage(of: read.ticket) != nil else { return }
@@ -323,7 +323,7 @@ struct ClientRequestCoordinator: Sendable {
 
   private mutating func serve(_ requestID: RequestID, _ node: inout ReplicaState) {
     guard let call = calls.remove(requestID) else { return }
-    if node.store.asksWhoCalls, let denial = call.readDenial(&node) {
+    if node.store.requiresAuthentication, let denial = call.readDenial(&node) {
       return respond(.failed(ClientError(denial)), to: call, requestID, &node)
     }
     if let transaction = call.readOnly?.transaction {
@@ -373,7 +373,7 @@ struct ClientRequestCoordinator: Sendable {
     }
     scans.remove(at: index)
     guard calls.stage(of: requestID) == .scanning else { return }
-    guard node.core.stateIsSound else { return fail(requestID, .corruptState, &node) }
+    guard node.core.isStateValid else { return fail(requestID, .corruptState, &node) }
     guard let call = calls.remove(requestID) else { return }
     respond(reply, to: call, requestID, &node)
   }
@@ -578,7 +578,8 @@ struct ClientRequestCoordinator: Sendable {
     for requestID in calls.expired(at: node.now) {
       guard let call = calls[requestID] else { continue }
       fail(
-        requestID, .timeout(of: call, electionTimeout: node.settings.consensus.electionMost), &node)
+        requestID, .timeout(of: call, electionTimeout: node.settings.consensus.maxElectionTimeout),
+        &node)
     }
     if !waitingReads.isEmpty, node.isRemoved {
       // A removed member receives no more entries.

@@ -150,20 +150,20 @@ struct InFlightCall: Sendable {
       case .membership: node.core.isLeader || node.core.leader == nil
       case .takeSnapshot, .transferLeadership, .changeMembership, .raiseLevel: node.core.isLeader
       }
-    return isHandledLocally ? node.store.refusal(of: call.request, by: call.caller) : nil
+    return isHandledLocally ? node.store.rejection(of: call.request, by: call.caller) : nil
   }
 
   /// Whether this follower's copy of the permissions would deny a stale read. The copy may be
   /// missing a recent grant, so the read is then handled as a linearizable read instead of being
   /// denied.
   func mayLackPermission(_ node: inout ReplicaState) -> Bool {
-    node.store.asksWhoCalls && !node.core.isLeader && node.core.leader != nil
+    node.store.requiresAuthentication && !node.core.isLeader && node.core.leader != nil
       && readDenial(&node) != nil
   }
 
   func readDenial(_ node: inout ReplicaState) -> StoreRejection? {
     guard let transaction = readOnly?.transaction else {
-      return node.store.refusal(of: call.request, by: call.caller)
+      return node.store.rejection(of: call.request, by: call.caller)
     }
     return node.store.rejection(of: transaction, by: call.caller)
   }

@@ -42,7 +42,7 @@ extension ReplicaState {
   private var hasCurrentState: Bool {
     guard isEstablishedLeader, store.appliedIndex >= core.log.base.index else { return false }
     return core.membership?.voters == [settings.id]
-      || core.leaseFrom.map { now < $0 + settings.consensus.electionLeast } == true
+      || core.leaseFrom.map { now < $0 + settings.consensus.minElectionTimeout } == true
   }
 
   private func mayApplyEarlierAttempt(of command: Command) -> Bool {

@@ -52,9 +52,9 @@ struct RequestForwarder: Sendable {
     attempts.append(
       Attempt(
         sequence: lastSequence, requestID: requestID, leader: leader, term: node.core.term,
-        committed: node.core.chosen, tracking: tracking))
+        committed: node.core.knownCommit, tracking: tracking))
     if barrierCheck.time == .distantFuture {
-      scheduleBarrier(at: node.now + node.settings.consensus.electionMost)
+      scheduleBarrier(at: node.now + node.settings.consensus.maxElectionTimeout)
     }
     return lastSequence
   }
@@ -84,7 +84,7 @@ struct RequestForwarder: Sendable {
   /// which would otherwise wait for the next write or term if its frame was lost.
   private mutating func sendBarrierIfNeeded(_ node: inout ReplicaState) {
     let (term, through) = (node.core.term, barrierCheck.through)
-    let interval = node.settings.consensus.electionMost
+    let interval = node.settings.consensus.maxElectionTimeout
     barrierCheck.time = .distantFuture
     scheduleBarrier(at: node.now + interval)
     guard let leader = node.core.leader, !node.core.isLeader else { return }
@@ -194,7 +194,7 @@ struct RequestForwarder: Sendable {
 
   mutating func roleChanged(_ node: inout ReplicaState) {
     leaderTracker.observe(
-      node.core.leader, at: node.now, gracePeriod: node.settings.consensus.electionMost)
+      node.core.leader, at: node.now, gracePeriod: node.settings.consensus.maxElectionTimeout)
     if node.core.leader != nil { scheduleBarrier(at: node.now) }
   }
 

@@ -21,9 +21,9 @@ extension Store {
       do throws(StoreRejection) { return .found(.keys(try read(keys))) } catch {
         return .failed(ClientError(error))
       }
-    case .rights: return .found(.rights(rights(for: caller)))
+    case .usersAndRoles: return .found(.auth(auth(for: caller)))
     case .auth(let user, let role):
-      return .found(.rights(authView(for: caller, user: user, role: role)))
+      return .found(.auth(authView(for: caller, user: user, role: role)))
     case .revision(let time): return .found(.moment(moment(at: time)))
     case .writing(let revision): return .found(.moment(moment(of: revision)))
     }

@@ -160,7 +160,7 @@ struct SnapshotCoordinator: Sendable {
     guard scheduler.wasWritten(position) else {
       // This snapshot was taken from a store that had diverged from the cluster. Invalidate the
       // file, unless a newer valid snapshot has arrived from a peer.
-      let newest = node.core.stateIsSound ? node.core.snapshot?.position.index ?? .zero : .zero
+      let newest = node.core.isStateValid ? node.core.snapshot?.position.index ?? .zero : .zero
       if newest <= position.index { node.effects.snapshots.append(.invalidate(position.index)) }
       return
     }
@@ -210,7 +210,7 @@ struct SnapshotCoordinator: Sendable {
   mutating func loaded(_ snapshot: SnapshotDescriptor, _ store: Store, _ node: inout ReplicaState) {
     guard store.stateHash == snapshot.stateHash else {
       return node.effects.events.append(
-        .refusedSnapshot(
+        .rejectedSnapshot(
           snapshot.position, reason: "the snapshot's state does not match the stored hash"))
     }
     // Keep every received snapshot, because two may finish loading in the same event-loop
@@ -248,7 +248,7 @@ extension ReplicaState {
   /// A snapshot at the applied index. Nil if the key-value state is known to be wrong, or if the
   /// last applied entry is corrupt or no longer in the log.
   fileprivate var snapshotOfApplied: (SnapshotDescriptor, StoreView)? {
-    guard core.stateIsSound, let slot = core.log.slot(at: store.appliedIndex) else { return nil }
+    guard core.isStateValid, let slot = core.log.slot(at: store.appliedIndex) else { return nil }
     if case .onDisk(let position) = slot { return snapshot(at: position, store.appliedTime) }
     guard case .entry(let entry) = slot else { return nil }
     return snapshot(at: entry.position, entry.logTime)

@@ -70,7 +70,7 @@ package struct SnapshotRepairWorker<Files: FileSystem> {
   /// Reads the requested bytes from the local file without verifying them. Empty if unavailable.
   package static func chunk(_ request: SnapshotChunkRequest, on files: Files) -> SnapshotRepairChunk
   {
-    let bytes = try? SnapshotFileRepairer.piece(
+    let bytes = try? SnapshotFileRepairer.storedChunk(
       files, request.position, at: Int(clamping: request.offset))
     return SnapshotRepairChunk(
       position: request.position, offset: request.offset, bytes: (bytes ?? [])[...])

@@ -13,7 +13,7 @@ struct SnapshotRepairer: Sendable {
   mutating func begin(_ position: LogPosition, _ node: inout ReplicaState) {
     if let repair, repair.position.index >= position.index { return }
     // One election timeout is enough for a peer to read a chunk from disk and send it.
-    repair = SnapshotRepairState(position, timeout: node.settings.consensus.electionMost)
+    repair = SnapshotRepairState(position, timeout: node.settings.consensus.maxElectionTimeout)
     node.effects.events.append(.repairSnapshot(position))
     node.effects.snapshots.append(.repair(position, nil))
   }
@@ -87,7 +87,7 @@ extension ReplicaState {
       }
     }
     if !entries.isEmpty { rewrite(entries) }
-    if !missing.isEmpty { queue.inputs.append(.rotted(missing)) }
+    if !missing.isEmpty { queue.inputs.append(.corrupted(missing)) }
   }
 
   mutating func rewrite(_ entries: [Entry]) {

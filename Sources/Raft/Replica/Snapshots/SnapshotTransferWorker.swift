@@ -116,7 +116,7 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
       outgoing = nil
       let offset = min(Int(clamping: send.offset), reader.size)
       // A follower that already has the whole file gets an empty chunk.
-      let bytes = offset < reader.size ? try reader.soundBytes(chunkBytes, at: offset) : []
+      let bytes = offset < reader.size ? try reader.verifiedBytes(chunkBytes, at: offset) : []
       let chunk = SnapshotChunk(
         snapshot: send.snapshot, offset: UInt64(offset), size: UInt64(reader.size),
         bytes: bytes[...])

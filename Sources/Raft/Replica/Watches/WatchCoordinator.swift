@@ -88,7 +88,7 @@ struct WatchCoordinator: Sendable {
     guard !node.isReplayingLog else {
       return end(tag, node.isRemoved ? .notMember : .replayingLog, &node)
     }
-    if let denial = node.store.refusal(of: call.request, by: call.caller) {
+    if let denial = node.store.rejection(of: call.request, by: call.caller) {
       return end(tag, ClientError(denial), &node)
     }
     guard !node.isRemoved else { return end(tag, .notMember, &node) }
@@ -105,7 +105,7 @@ struct WatchCoordinator: Sendable {
       Watch(
         query: query, mode: mode,
         minIndex: max(call.minIndex ?? .zero, origin?.index ?? .zero),
-        caller: call.caller, authorizedBy: node.store.rightsHash,
+        caller: call.caller, authorizedBy: node.store.authHash,
         waitsForLeader: call.waitsForLeader,
         position: WatchPosition(start ?? origin?.revision ?? node.store.revision),
         nextDeadline: min(query.nextProgress(after: node.now), end), end: end), tag)
@@ -140,7 +140,7 @@ struct WatchCoordinator: Sendable {
 
   /// Sends a waiting watch its pending events, if any.
   private mutating func serve(_ tag: UInt64, _ node: inout ReplicaState) {
-    guard let watch = table[tag], watch.stage == .waiting, node.core.stateIsSound else { return }
+    guard let watch = table[tag], watch.stage == .waiting, node.core.isStateValid else { return }
     guard watch.hasStarted else { return begin(watch, tag, &node) }
     let newest = node.store.revision
     if watch.position.key == nil {
@@ -255,7 +255,7 @@ struct WatchCoordinator: Sendable {
 
   private mutating func send(_ body: ClientReply.Body, to tag: UInt64, _ node: inout ReplicaState) {
     // The recheck may not have reached this watch yet.
-    let isRecheckDue = needsRecheck || recheckCursor != nil || authorizedBy != node.store.rightsHash
+    let isRecheckDue = needsRecheck || recheckCursor != nil || authorizedBy != node.store.authHash
     if isRecheckDue, let denial = denial(of: tag, &node) { return end(tag, denial, &node) }
     let now = node.now
     table.update(tag) { watch in
@@ -277,8 +277,8 @@ struct WatchCoordinator: Sendable {
   /// Notifies watches after entries were applied.
   mutating func stateAdvanced(_ node: inout ReplicaState) {
     lastPage = nil
-    if authorizedBy != node.store.rightsHash {
-      authorizedBy = node.store.rightsHash
+    if authorizedBy != node.store.authHash {
+      authorizedBy = node.store.authHash
       requestRecheck(&node)
     }
     table.recordChanges(in: &node.store)
@@ -342,10 +342,10 @@ struct WatchCoordinator: Sendable {
   private mutating func denial(of tag: UInt64, _ node: inout ReplicaState) -> ClientError? {
     guard let watch = table[tag] else { return nil }
     if node.isIsolated, !watch.waitsForLeader { return .isolated }
-    let permissions = node.store.rightsHash
+    let permissions = node.store.authHash
     guard watch.authorizedBy != permissions else { return nil }
     table.update(tag) { $0.authorizedBy = permissions }
-    return node.store.refusal(of: .watch(watch.query), by: watch.caller).map { ClientError($0) }
+    return node.store.rejection(of: .watch(watch.query), by: watch.caller).map { ClientError($0) }
   }
 
   // MARK: Deadlines

@@ -53,17 +53,17 @@ final class AuditLog: AuditSink, Sendable {
     return true
   }
 
-  /// Keeps `gate` closed until the file can be opened.
-  func hold(_ gate: ClientGate, on loop: any EventLoop) {
-    gate.set(file.timeout.description, with: .auditLog)
-    poll(gate, on: loop)
+  /// Keeps `clientGate` closed until the file can be opened.
+  func hold(_ clientGate: ClientGate, on loop: any EventLoop) {
+    clientGate.set(file.timeout.description, with: .auditLog)
+    poll(clientGate, on: loop)
   }
 
-  private func poll(_ gate: ClientGate, on loop: any EventLoop) {
+  private func poll(_ clientGate: ClientGate, on loop: any EventLoop) {
     file.check(on: loop, findProblem) { problem in
-      gate.set(problem, with: .auditLog)
+      clientGate.set(problem, with: .auditLog)
       guard problem != nil else { return }
-      loop.assumeIsolated().scheduleTask(in: .seconds(1)) { self.poll(gate, on: loop) }
+      loop.assumeIsolated().scheduleTask(in: .seconds(1)) { self.poll(clientGate, on: loop) }
     }
   }
 

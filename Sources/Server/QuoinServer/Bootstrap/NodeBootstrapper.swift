@@ -196,7 +196,7 @@ struct NodeBootstrapper: Sendable {
       log.warning("node \(member.id.number) of the original may run at \(member.clientAddress)")
       break
     }
-    if !state.store.asksWhoCalls {
+    if !state.store.requiresAuthentication {
       log.warning(
         "authentication is disabled because it was disabled in the backup; see kvctl auth enable")
     }
@@ -314,7 +314,7 @@ struct NodeBootstrapper: Sendable {
         let view = try await cluster.members()
         guard view.leader != nil, view.isCommitted else { continue }
         if let member = view[replicas.id] {
-          if member.disk == disk, [.voter, .learner].contains(member.standing) { return }
+          if member.disk == disk, [.voter, .learner].contains(member.memberStatus) { return }
           continue
         }
         let running = try await cluster.status().cluster

@@ -112,8 +112,8 @@ final class ClientAPIBackend: NodeStateSource {
               ?? "no leader is known; see kvctl status"),
         .init(name: "caught_up", isPassed: lagReason.isEmpty, detail: lagReason),
         .init(
-          name: "state", isPassed: replica.state.core.stateIsSound,
-          detail: replica.state.core.stateIsSound
+          name: "state", isPassed: replica.state.core.isStateValid,
+          detail: replica.state.core.isStateValid
             ? ""
             : """
             this node's state is corrupt, and is being replaced by another node's snapshot

@@ -93,7 +93,7 @@ final class Node: RunningNode {
       configuration, port: port, source: gateway,
       member: .init(cluster: identity.cluster, scans: scans, audit: audit), on: loops, log: log)
     authentication = AuthenticationState(
-      disk.store.rights, for: requests, workers: workers, directory: disk.files.root, on: loop,
+      disk.store.auth, for: requests, workers: workers, directory: disk.files.root, on: loop,
       log: log)
     security.secure(hub, workers)
     address = try configuration.virtualAddress.makeDriver(

@@ -117,7 +117,7 @@ final class NodeRunner: Sendable {
       try NodeTLSManager(configuration.security, on: loop, log: log)
     }
     security.warnAboutPlaintext(configuration)
-    if !isAuditReady { audit?.hold(security.gate, on: loop) }
+    if !isAuditReady { audit?.hold(security.clientGate, on: loop) }
     security.start()
     return NIOLoopBound(security, eventLoop: loop)
   }

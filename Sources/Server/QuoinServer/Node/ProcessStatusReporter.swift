@@ -123,7 +123,7 @@ final class ProcessStatusReporter {
     let reload = gateway.security?.reloadProblem.map {
       NodeCondition(.tlsReloadFailed, "keeps its earlier TLS settings: \($0)")
     }
-    let closed = gateway.security?.gate.reason.map {
+    let closed = gateway.security?.clientGate.reason.map {
       NodeCondition(.clientsClosed, "accepts no clients: \($0)")
     }
     let audit = audit?.problem.map {
@@ -192,7 +192,7 @@ final class ProcessStatusReporter {
     }
     certificateProblem = gateway.security?.servingProblem
     loop.enqueue(
-      .certificateInvalid(certificateProblem != nil || gateway.security?.gate.reason != nil))
+      .certificateInvalid(certificateProblem != nil || gateway.security?.clientGate.reason != nil))
     audit?.probe()
     budgets.update(
       loop.replica.state.store, isMemoryLow: loop.replica.isMemoryLow,

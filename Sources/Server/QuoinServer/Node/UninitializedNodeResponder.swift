@@ -52,7 +52,7 @@ final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
       peerAddress: configuration.advertised.peerAddress, role: .unknown, term: .zero,
       lastIndex: .zero, commitIndex: .zero, appliedIndex: .zero, snapshotIndex: .zero,
       stateHash: 0, revision: Revision(0), keys: 0, diskBytes: 0, reachable: true,
-      standing: .stranger)
+      memberStatus: .nonMember)
     var health = NodeHealth(
       isAlive: true, disk: disk, cluster: nil, status: status, leader: nil,
       checks: [.init(name: "member", isPassed: false, detail: remedy)])

@@ -24,7 +24,7 @@ final class NodeTLSManager {
   private var reloadTask: RepeatedTask?
   private var isReloading = false
   private var lastError: String?
-  let gate: ClientGate
+  let clientGate: ClientGate
   /// This node's addresses in the membership, which may differ from those that it listens on.
   var memberHosts: () -> [String] = { [] }
 
@@ -34,12 +34,12 @@ final class NodeTLSManager {
     self.loop = loop
     self.log = log
     peerHandshakes = HandshakeScheduler(on: loop, policy: .fixedShare)
-    gate = ClientGate(log: log)
+    clientGate = ClientGate(log: log)
     do {
       adopt(try LoadedTLSState(settings, nil, previous: .off, since: nil, hosts: [], plain: 0))
     } catch let error as CertificateManagementError where error.isTimeout {
       // The node has no certificate of its own, and `tls.members` is off.
-      gate.set(error.description, with: .certificates)
+      clientGate.set(error.description, with: .certificates)
     }
   }
 
@@ -72,7 +72,7 @@ final class NodeTLSManager {
     self.hub = hub
     self.workers = workers
     apply()
-    gate.workers = workers
+    clientGate.workers = workers
   }
 
   private func reload() {
@@ -106,7 +106,7 @@ final class NodeTLSManager {
       log.notice("TLS mode: clients \(modes.clients), members \(modes.members)")
       apply()
     }
-    gate.set(certificates?.missingFile, with: .certificates)
+    clientGate.set(certificates?.missingFile, with: .certificates)
     closeInvalidConnections()
   }
 
@@ -137,8 +137,8 @@ final class NodeTLSManager {
   }
 
   private func logFailure(_ error: String) {
-    if gate.awaits(.certificates), certificates == nil {
-      return gate.set(error, with: .certificates)
+    if clientGate.awaits(.certificates), certificates == nil {
+      return clientGate.set(error, with: .certificates)
     }
     guard error != lastError else { return }
     lastError = error
@@ -168,7 +168,7 @@ final class NodeTLSManager {
       ("members", configuration.peer, modes.members),
     ]
     let open = listeners.filter { $0.2 != .on && !Self.isLocal($0.1.host) }
-    guard !open.isEmpty, gate.reason == nil else { return }
+    guard !open.isEmpty, clientGate.reason == nil else { return }
     log.warning(
       """
       anyone who can reach \(open.map { "\($0.1)" }.joined(separator: " or ")) can read and write \

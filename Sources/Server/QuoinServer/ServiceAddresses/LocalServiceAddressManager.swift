@@ -35,7 +35,8 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
     let settings = ServiceAddressHost.Settings(
       cluster: identity.cluster, node: identity.node, networks: services.networks,
       port: UInt16(clamping: configuration.client.port),
-      times: .init(maxElectionTimeout: consensus.electionMost, heartbeat: consensus.heartbeat))
+      times: .init(maxElectionTimeout: consensus.maxElectionTimeout, heartbeat: consensus.heartbeat)
+    )
     tasks = HostTaskRunner(
       programs: services.programs, claimsDirectory: configuration.data + "/claims", on: loop,
       log: log

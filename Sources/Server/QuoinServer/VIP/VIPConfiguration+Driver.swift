@@ -37,7 +37,7 @@ extension VIPConfiguration {
     switch self {
     case .none: return nil
     case .loopback: tier = .loopback
-    case .interface: tier = .gate
+    case .interface: tier = .fence
     case .command: tier = .command
     }
     return Self.leasePolicy(tier, settings)
@@ -45,12 +45,12 @@ extension VIPConfiguration {
 
   static func leasePolicy(_ tier: FencingTier, _ settings: Settings) -> AddressLeasePolicy {
     AddressLeasePolicy(
-      tier, minElectionTimeout: settings.electionLeast,
+      tier, minElectionTimeout: settings.minElectionTimeout,
       lifetime: .seconds(UInt64(lifetime(settings))))
   }
 
   /// How long the kernel keeps the VIP without a renewal, in whole seconds.
   static func lifetime(_ settings: Settings) -> UInt8 {
-    GuardHello.lifetime(outlasting: settings.electionLeast)
+    GuardHello.lifetime(outlasting: settings.minElectionTimeout)
   }
 }

@@ -30,7 +30,7 @@ package struct AddressTablePreview: Sendable {
     guard !Command.isPlainPut(command), let operation = try? Command(decoding: command).operation
     else { return false }
     if case .service = operation { return true }
-    if case .rights = operation { return true }
+    if case .auth = operation { return true }
     return false
   }
 
@@ -48,7 +48,7 @@ package struct AddressTablePreview: Sendable {
     if case .service(let operation) = command.operation, contents.rejection(of: command) == nil {
       _ = contents.services.apply(operation, at: entry.index, time: entry.logTime)
     }
-    if case .rights(let changes) = command.operation, contents.rejection(of: command) == nil {
+    if case .auth(let changes) = command.operation, contents.rejection(of: command) == nil {
       _ = contents.auth.apply(changes, uniqueID: contents.uniqueID)
     }
   }

@@ -13,12 +13,12 @@ extension ServiceAddressEntry {
   {
     switch change {
     case .pin:
-      guard let current = hold, !current.isRecalled, current.retired == nil, !isLeaving else {
+      guard let current = hold, !current.isRevoked, current.retired == nil, !isLeaving else {
         return .serviceUnsettled
       }
       hold?.pin = AddressPin(at: index)
       hold?.pin?.isRestored = current.pin?.isRestored ?? false
-      wish = nil
+      requestedHolder = nil
     case .unpin:
       guard hold?.pin?.isEnding == false else { break }
       hold?.pin?.isEnding = true
@@ -27,7 +27,7 @@ extension ServiceAddressEntry {
       guard hold?.pin != nil else { break }
       guard hold?.node == node else { return pinRejection }
       hold?.pin = nil
-      hold?.isRecalled = true
+      hold?.isRevoked = true
     case .end(let assignment, let confirmed):
       if hold?.number == assignment, hold?.pin?.index == confirmed { hold?.pin = nil }
     case .adopt(let replaced, let next, let isForced):
@@ -41,17 +41,20 @@ extension ServiceAddressEntry {
     _ next: ServiceAddressOperation.Assignment, isForced: Bool, at index: LogIndex, time: LogTime
   ) {
     if var current = hold, current.node == next.node, current.pin != nil {
-      (current.number, current.life, current.linger) = (index.number, next.life, next.linger)
+      (current.number, current.runID, current.releaseDelay) = (
+        index.number, next.runID, next.releaseDelay
+      )
       current.pin?.isRestored = false
       hold = current
     } else if isForced {
       end(at: time)
       hold = AddressAssignment(
-        number: index.number, node: next.node, life: next.life, linger: next.linger, since: time,
+        number: index.number, node: next.node, runID: next.runID, releaseDelay: next.releaseDelay,
+        since: time,
         reason: next.reason)
       hold?.pin = AddressPin(at: index)
       hold?.pin?.isForced = true
-      wish = nil
+      requestedHolder = nil
     }
   }
 }

@@ -93,11 +93,11 @@ public struct ServiceAddressTable: Sendable {
         return .refused(rejection)
       }
       let found: Void? = entries.update(address) { entry in
-        // Record the move request in `wish` only if the address is not already on the target node.
+        // Record the move request in `requestedHolder` only if the address is not already on the target node.
         // Otherwise the request would stay pending and pull the address back to that node after a
         // later move.
-        let isOnTarget = entry.hold.map { $0.node == node && !$0.isRecalled } ?? false
-        entry.wish = isOnTarget ? nil : node
+        let isOnTarget = entry.hold.map { $0.node == node && !$0.isRevoked } ?? false
+        entry.requestedHolder = isOnTarget ? nil : node
       }
       guard found != nil else { return .refused(.serviceNotFound) }
     case .drain(let node, let isDrained):
@@ -106,10 +106,10 @@ public struct ServiceAddressTable: Sendable {
         drained.append(node)
         drained.sort { $0.number < $1.number }
       }
-    case .recall(let address, let number):
+    case .revoke(let address, let number):
       guard entries[address]?.hold?.number == number else { break }
       if let rejection = entries[address]?.pinRejection { return .refused(rejection) }
-      _ = entries.update(address) { $0.hold?.isRecalled = true }
+      _ = entries.update(address) { $0.hold?.isRevoked = true }
     case .pass(let address, let replacing, let next):
       if let rejection = entries[address]?.pinRejection { return .refused(rejection) }
       reassign(address, replacing: replacing, next, at: index, time: time)
@@ -187,10 +187,11 @@ public struct ServiceAddressTable: Sendable {
     }
     if let next {
       entry.hold = AddressAssignment(
-        number: index.number, node: next.node, life: next.life, linger: next.linger, since: time,
+        number: index.number, node: next.node, runID: next.runID, releaseDelay: next.releaseDelay,
+        since: time,
         reason: next.reason)
       entry.hold?.downtime = next.downtime
-      entry.wish = nil
+      entry.requestedHolder = nil
     }
     entries[address] = entry
   }
@@ -222,7 +223,7 @@ extension ServiceAddressOperation {
     switch self {
     case .define(let service), .redefine(let service, _): service.address
     case .confirm(let address, _), .removeVersion(let address, _), .remove(let address),
-      .move(let address, _), .recall(let address, _), .pass(let address, _, _),
+      .move(let address, _), .revoke(let address, _), .pass(let address, _, _),
       .pin(let address, _), .resume(let address, _, _):
       address
     case .drain: nil

@@ -12,12 +12,12 @@ extension AuthTable {
       for change in requested { try next.apply(change, uniqueID) }
       try next.checkRoot(wasEnabled: isEnabled)
     } catch {
-      return .refused(.rights(error))
+      return .refused(.auth(error))
     }
     next.changes += 1
     next.rehash()
     self = next
-    return .rightsChanged
+    return .authChanged
   }
 
   /// Estimates the cost of `apply` in `EntryApplyBudget` items.

@@ -151,7 +151,7 @@ public struct AuthTable: Sendable {
 }
 
 extension AuthTable: ReplicatedMetadataTable {
-  static let name = SnapshotTableTag.rights
+  static let name = SnapshotTableTag.auth
   static let version: UInt8 = 1
 
   private enum SnapshotItemTag {
@@ -228,9 +228,9 @@ extension AuthTable: ReplicatedMetadataTable {
 
 extension Store {
   /// The users, roles and permissions.
-  public var rights: AuthTable { contents.auth }
+  public var auth: AuthTable { contents.auth }
   /// Whether authentication is enabled.
-  public var asksWhoCalls: Bool { contents.auth.isEnabled }
+  public var requiresAuthentication: Bool { contents.auth.isEnabled }
   /// A hash of the auth table, for detecting changes.
-  public var rightsHash: UInt64 { contents.auth.stateHash }
+  public var authHash: UInt64 { contents.auth.stateHash }
 }

@@ -92,7 +92,7 @@ struct Authorizer {
     case .leases: try checkRead(.all)
     case .keys(let keys): for key in keys { try checkRead(.key(key)) }
     // These need no permission, because they return only data that the caller may see.
-    case .operation, .rights, .auth: break
+    case .operation, .auth, .usersAndRoles: break
     case .revision, .writing: break
     }
   }
@@ -135,12 +135,12 @@ extension StoreView {
 extension Store {
   /// The authorization error for `caller` making `request`, or nil if it is allowed. Writes are
   /// authorized later, when they are applied.
-  public func refusal(of request: ClientRequest, by caller: Caller?) -> StoreRejection? {
+  public func rejection(of request: ClientRequest, by caller: Caller?) -> StoreRejection? {
     contents.auth.isEnabled ? contents.rejection(of: request, by: caller) : nil
   }
 
   /// The users and roles that `caller` is allowed to see.
-  public func rights(for caller: Caller?) -> AuthView { contents.auth.view(for: caller) }
+  public func auth(for caller: Caller?) -> AuthView { contents.auth.view(for: caller) }
 
   /// The named user and role, if they exist and `caller` is allowed to see them.
   package func authView(for caller: Caller?, user: String?, role: String?) -> AuthView {

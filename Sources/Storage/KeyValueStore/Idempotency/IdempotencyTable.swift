@@ -94,10 +94,10 @@ struct IdempotencyTable: ReplicatedMetadataTable {
     switch known.response {
     case .encoded(let bytes):
       guard let result = try? CommandResult(decoding: bytes[...]) else {
-        return reject(.answerForgotten(revision))
+        return reject(.responseForgotten(revision))
       }
       return .respond(result)
-    case .tooLarge(let revision): return reject(.answerForgotten(revision))
+    case .tooLarge(let revision): return reject(.responseForgotten(revision))
     case .canceled: return reject(.settled)
     }
   }
@@ -340,7 +340,7 @@ extension CommandResult.Outcome {
     case .refused: false
     case .transaction(let done): done.hasWritten || done.succeeded
     case .put, .deleted, .compacted, .session, .lease, .renewed, .added, .settled, .serviceChanged,
-      .rightsChanged, .quotaChanged:
+      .authChanged, .quotaChanged:
       true
     }
   }

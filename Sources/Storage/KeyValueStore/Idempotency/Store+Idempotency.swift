@@ -60,7 +60,7 @@ extension Store {
       return isDenied ? .unknown : .applied(found)
     }
     if case .staleSequence = rejection { return .unknown }
-    if case .answerForgotten = rejection { return .unknown }
+    if case .responseForgotten = rejection { return .unknown }
     return rejection == .sessionExpired ? .unknown : .notApplied
   }
 

@@ -95,7 +95,9 @@ extension StoreView {
     for key in keys {
       guard let record = key.withUnsafeBytes({ live.find(KeyPosition($0)) }) else { continue }
       bytes += record.byteCount
-      guard bytes <= Limits.pageBytes else { throw .answerTooLong(limit: UInt64(Limits.pageBytes)) }
+      guard bytes <= Limits.pageBytes else {
+        throw .responseTooLong(limit: UInt64(Limits.pageBytes))
+      }
       items.append(KeyValue(record, key: key, value: Array(record.value)[...]))
     }
     return RangeResult(

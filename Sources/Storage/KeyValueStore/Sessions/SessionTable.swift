@@ -44,10 +44,10 @@ struct SessionTable: ReplicatedMetadataTable {
     switch response {
     case .encoded(let bytes):
       guard let result = try? CommandResult(decoding: bytes[...]) else {
-        return reject(.answerForgotten(revision))
+        return reject(.responseForgotten(revision))
       }
       return .respond(result)
-    case .tooLarge(let doneAt): return reject(.answerForgotten(doneAt))
+    case .tooLarge(let doneAt): return reject(.responseForgotten(doneAt))
     }
   }
 

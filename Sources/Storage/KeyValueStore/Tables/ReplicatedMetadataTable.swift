@@ -26,7 +26,7 @@ enum SnapshotTableTag: UInt8, CaseIterable {
   case leases = 4
   case operations = 5
   case moments = 6
-  case rights = 7
+  case auth = 7
   case services = 32
   case legacyCompaction = 33
   case quotas = 34
@@ -34,7 +34,7 @@ enum SnapshotTableTag: UInt8, CaseIterable {
   /// The maximum size in bytes of one snapshot item of this table. Auth items are bounded only by
   /// their 32-bit length field, because a role is encoded as one item and release 0.2.0 did not
   /// limit the size of its permissions.
-  var itemBytes: Int { self == .rights ? Int(UInt32.max) : Limits.fieldBytes }
+  var itemBytes: Int { self == .auth ? Int(UInt32.max) : Limits.fieldBytes }
 }
 
 extension FeatureLevel {
@@ -101,7 +101,7 @@ extension StoreView {
     case .moments:
       try Self.check(version, of: RevisionTimeTable.self)
       try timestamps.restoreItem(from: &reader)
-    case .rights:
+    case .auth:
       try Self.check(version, of: AuthTable.self)
       try auth.restoreItem(from: &reader)
     case .services:
@@ -125,7 +125,7 @@ extension StoreView {
   /// snapshot.
   mutating func finishRestoring(_ name: SnapshotTableTag) {
     switch name {
-    case .rights: auth.rehash()
+    case .auth: auth.rehash()
     case .services: services.rehash()
     case .quotas: quotas.reindex()
     case .sessions, .addresses, .deletions, .leases, .operations, .moments, .legacyCompaction: break

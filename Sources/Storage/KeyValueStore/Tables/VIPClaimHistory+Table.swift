@@ -23,7 +23,7 @@ extension VIPClaimHistory: ReplicatedMetadataTable {
       hash.combine(entry.term.number)
       hash.combine(entry.claim.node.number)
       hash.combine(UInt64(entry.claim.tier.code))
-      hash.combine(entry.claim.linger.nanoseconds)
+      hash.combine(entry.claim.releaseDelay.nanoseconds)
       hash.combine(entry.claimedAt.milliseconds)
       hash.combine(entry.heldAt.map { $0.milliseconds + 1 } ?? 0)
       hash.combine(entry.releasedAt.map { $0.milliseconds + 1 } ?? 0)

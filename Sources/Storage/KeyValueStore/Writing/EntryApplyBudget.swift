@@ -65,7 +65,7 @@ extension StoreView {
         return queue
       }
       return guardWork + queue + leases.keyCount(of: LeaseID(holder.lease), limit: limit)
-    case .rights(let changes): return guardWork + auth.work(of: changes)
+    case .auth(let changes): return guardWork + auth.work(of: changes)
     case .quota:
       return guardWork + quotas.itemCount + deletions.count + historyCount / Limits.visitsPerItem
     }

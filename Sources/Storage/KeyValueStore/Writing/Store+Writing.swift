@@ -61,7 +61,7 @@ extension Store {
   mutating func execute(_ delete: Delete, at revision: Revision) -> CommandResult {
     let limit = Limits.previousBytes
     if delete.wantsPrevious, contents.liveBytes(in: delete.range, limit: limit) > limit {
-      return result(.refused(.answerTooLong(limit: UInt64(limit))))
+      return result(.refused(.responseTooLong(limit: UInt64(limit))))
     }
     var tombstoneBudget = maxTombstonesPerEntry
     let deleted = remove(delete, at: revision, tombstoneBudget: &tombstoneBudget)

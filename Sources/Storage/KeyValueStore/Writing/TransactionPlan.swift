@@ -29,7 +29,7 @@ struct TransactionPlan {
     var bytes = 0
     try countPrevious(in: state, &bytes)
     guard bytes <= Limits.previousBytes else {
-      throw .answerTooLong(limit: UInt64(Limits.previousBytes))
+      throw .responseTooLong(limit: UInt64(Limits.previousBytes))
     }
   }
 

@@ -4,7 +4,7 @@ import NetworkTypes
 import RaftTypes
 
 /// The state of a channel whose addresses are on this host.
-final class HeldLease {
+final class AddressLease {
   var term: Term
   var until: Instant
   /// While this is set, `until` is the distant future, and only kvnode can end the lease.

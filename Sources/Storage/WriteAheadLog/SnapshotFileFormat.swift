@@ -12,7 +12,7 @@ internal import RaftTypes
 /// detected and the last CRC covers the file. Data is always split into chunks of
 /// `Limits.snapshotChunk` bytes, so equal states produce identical files. The header is stored
 /// twice because it holds the membership, which a node that lost its state needs to find its peers.
-enum SnapshotFormat {
+enum SnapshotFileFormat {
   static let magic: UInt32 = 0x504e_5351  // "QSNP"
   static let headerPrefix = 12
   static let chunkPrefix = 12
@@ -102,7 +102,8 @@ enum SnapshotFormat {
     let isQuarantined: Bool
 
     var path: String {
-      isQuarantined ? SnapshotFormat.quarantinedPath(position) : SnapshotFormat.path(position)
+      isQuarantined
+        ? SnapshotFileFormat.quarantinedPath(position) : SnapshotFileFormat.path(position)
     }
 
     init?(_ name: String) {

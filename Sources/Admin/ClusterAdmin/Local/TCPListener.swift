@@ -3,7 +3,7 @@ package import NetworkTypes
 internal import PosixStorage
 
 /// A TCP socket of this machine that waits for connections (/proc/net/tcp in proc(5)).
-package struct ListeningSocket: Equatable {
+package struct TCPListener: Equatable {
   package let address: IPAddress
   package let port: UInt16
   package let inode: UInt64
@@ -11,11 +11,11 @@ package struct ListeningSocket: Equatable {
   let user: UInt32
 
   /// All listening sockets in this network namespace. Empty if /proc is unreadable.
-  package static func all() -> [ListeningSocket] {
+  package static func all() -> [TCPListener] {
     ["/proc/net/tcp", "/proc/net/tcp6"].flatMap { path in
       // Stop reading at the first socket that is not listening. The file lists listening sockets
       // first, and a busy node has thousands of other sockets.
-      ProcFileReader.lines(path) { ListeningSocket(line: $0) != nil }.compactMap(Self.init(line:))
+      ProcFileReader.lines(path) { TCPListener(line: $0) != nil }.compactMap(Self.init(line:))
     }
   }
 

@@ -2,7 +2,7 @@ internal import ClientProtocol
 internal import RaftTypes
 
 /// Streams a snapshot file from the node's disk.
-final class SnapshotDownload: StreamingResponseSource, SnapshotChunkReceiver {
+final class SnapshotFileStream: StreamingResponseSource, SnapshotChunkReceiver {
   private let request: Request
   private let server: HTTPServer
   /// The request for the next chunk. After the first chunk it names a specific snapshot, so that

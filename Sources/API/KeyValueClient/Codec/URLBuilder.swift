@@ -2,7 +2,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 
 /// Builds an HTTP request target: a URL path and its query string.
-struct RequestTarget {
+struct URLBuilder {
   private(set) var text: String
   private var hasQuery = false
 
