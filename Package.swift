@@ -3,11 +3,17 @@ import PackageDescription
 
 // MARK: Build settings (docs/decisions/0008-one-build.md)
 
-// The scripts test the optimized modules that they ship, and treat warnings as errors. On the
-// command line these flags would also apply to the dependencies.
-let testable: [SwiftSetting] =
-  Context.environment["QUOIN_TESTABLE"] == nil
-  ? [] : [.unsafeFlags(["-enable-testing"]), .treatAllWarnings(as: .error)]
+// A plain `swift build`, and a package that depends on this one, set none of these variables.
+// scripts/lib/build.sh sets them, because flags on the command line would also apply to the
+// dependencies.
+//
+// - QUOIN_BUILD: any of the words `testable`, `static-runtime` and `fuzz`.
+// - QUOIN_TARGETS: the executables or test targets to build. SwiftPM itself builds one or all.
+// - QUOIN_COMMIT: the commit ID that `--version` prints.
+let options = words(in: "QUOIN_BUILD")
+let isTestable = options.contains("testable")
+let isFuzzing = options.contains("fuzz")
+let hasStaticRuntime = options.contains("static-runtime")
 
 let language: [SwiftSetting] = [
   .swiftLanguageMode(.v6), .enableUpcomingFeature("ExistentialAny"),
@@ -15,46 +21,24 @@ let language: [SwiftSetting] = [
   .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-// scripts/fuzz instruments the project's modules, but not its dependencies.
-let isFuzzing = Context.environment["QUOIN_FUZZ"] != nil
+// The scripts test the optimized modules that they ship.
 let fuzzerFlags = ["-sanitize=fuzzer,address"]
-let settings = testable + language + (isFuzzing ? [.unsafeFlags(fuzzerFlags)] : [])
-
-// The scripts link Swift's runtime statically. Foundation's archives need these libraries but do
-// not declare them.
-let linking: [LinkerSetting] =
-  Context.environment["QUOIN_STATIC_RUNTIME"] == nil
-  ? []
-  : [
-    .unsafeFlags([
-      "-static-stdlib", "-use-ld=lld", "-l_FoundationCShims", "-l_FoundationCollections",
-      "-lswiftSynchronization", "-lstdc++",
-    ])
-  ]
+let settings =
+  language + (isTestable ? [.unsafeFlags(["-enable-testing"]), .treatAllWarnings(as: .error)] : [])
+  + (isFuzzing ? [.unsafeFlags(fuzzerFlags)] : [])
 
 // For the packaged binaries. A function that a system library lacks fails their start, instead of
 // its first call. The wrapper is in CBuildInfo, and the RPM has a library in lib/quoin.
-let portableLinking: [LinkerSetting] =
-  linking.isEmpty
-  ? []
-  : [
-    .unsafeFlags(
-      ["-znow", "--wrap=hypotf", "-rpath=$ORIGIN/../lib/quoin"].flatMap { ["-Xlinker", $0] })
-  ]
+let portableFlags = ["-znow", "--wrap=hypotf", "-rpath=$ORIGIN/../lib/quoin"].flatMap {
+  ["-Xlinker", $0]
+}
 
 // Half of a simulation is allocation and reference counting. A process with one thread can use the
 // static runtime's non-atomic functions, without a second compilation.
-let singleThreadedLinking: [LinkerSetting] =
-  linking.isEmpty
-  ? []
-  : [
-    .unsafeFlags(
-      ["retain", "release", "bridgeObjectRetain", "bridgeObjectRelease"]
-        .flatMap { [$0, $0 + "_n"] }
-        .flatMap { ["-Xlinker", "--defsym=swift_\($0)=swift_nonatomic_\($0)"] } + ["-ljemalloc"])
-  ]
+let singleThreadedFlags =
+  ["retain", "release", "bridgeObjectRetain", "bridgeObjectRelease"].flatMap { [$0, $0 + "_n"] }
+  .flatMap { ["-Xlinker", "--defsym=swift_\($0)=swift_nonatomic_\($0)"] } + ["-ljemalloc"]
 
-// The commit ID that `--version` prints.
 let commit: [CSetting] =
   Context.environment["QUOIN_COMMIT"].map { [.define("QUOIN_COMMIT", to: "\"\($0)\"")] } ?? []
 
@@ -120,7 +104,7 @@ let deterministicTargets: [Target] = [
   library("Sources/Base/Determinism"),
   library("Sources/Base/BinaryCodec", external: ["CLZ4", "CChecksum"]),
   library("Sources/Base/JSONText"),
-  library("Sources/Base/NetworkTypes"),
+  library("Sources/Base/NetworkTypes", ["BinaryCodec"]),
   library("Sources/Raft/RaftTypes", ["BinaryCodec", "Determinism"]),
   library("Sources/Raft/EntryFormat", base),
   library("Sources/Raft/RaftCore", base),
@@ -130,7 +114,7 @@ let deterministicTargets: [Target] = [
     base + [
       "AddressDefinition", "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog",
       "KeyValueStore", "PeerProtocol",
-      "NetworkTypes", "VirtualIP",
+      "NetworkTypes", "AddressOwnership",
     ]),
   library("Sources/Storage/WriteAheadLog", base + ["EntryFormat"]),
   library(
@@ -143,17 +127,20 @@ let deterministicTargets: [Target] = [
   library(
     "Sources/Admin/Epochs",
     base + ["CommandFailures", "KeyValueStore", "Replica", "WriteAheadLog"]),
-  library("Sources/API/ClientProtocol", base + ["NetworkTypes"]),
+  library("Sources/Addresses/AddressModel", base + ["NetworkTypes"]),
+  library("Sources/API/ClientProtocol", base + ["AddressModel", "NetworkTypes"]),
+  library("Sources/API/ClusterHealth", base + ["ClientProtocol"]),
+  library("Sources/API/AdminJSON", base + ["ClientProtocol", "ClusterHealth", "JSONText"]),
   library("Sources/API/AddressDefinition", base + ["ClientProtocol", "JSONText", "NetworkTypes"]),
   library(
     "Sources/API/ClientServices", base + ["AddressDefinition", "ClientProtocol", "NetworkTypes"]),
-  library("Sources/Addresses/VirtualIP", base + ["NetworkTypes", "ClientProtocol"]),
+  library("Sources/Addresses/AddressOwnership", base + ["NetworkTypes", "ClientProtocol"]),
   library("Sources/Addresses/GuardProtocol", base + ["NetworkTypes"]),
   library("Sources/Addresses/GuardCore", base + ["NetworkTypes", "GuardProtocol"]),
   library("Sources/Addresses/UnitSupervision", base + ["NetworkTypes", "GuardProtocol"]),
   library(
     "Sources/Addresses/AddressHosting",
-    base + ["NetworkTypes", "ClientProtocol", "GuardProtocol", "VirtualIP"]),
+    base + ["NetworkTypes", "ClientProtocol", "GuardProtocol", "AddressOwnership"]),
 ]
 
 let ioTargets: [Target] = [
@@ -163,7 +150,7 @@ let ioTargets: [Target] = [
   .systemLibrary(
     name: "CNghttp2", path: "Sources/Base/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
   .target(name: "CProcess", path: "Sources/Base/CProcess"),
-  library("Sources/Base/BlockingWork", external: ["CProcess"]),
+  library("Sources/Base/ProcessSupport", ["Determinism"], external: ["CProcess"]),
   .target(
     name: "CBuildInfo", dependencies: ["CProcess"], path: "Sources/Base/CBuildInfo",
     cSettings: commit),
@@ -175,27 +162,31 @@ let ioTargets: [Target] = [
   library(
     "Sources/API/HTTPAPI",
     base + [
-      "AddressDefinition", "NetworkTypes", "ClientConnections", "ClientProtocol", "ClientServices",
+      "AddressDefinition", "AdminJSON", "NetworkTypes", "ClientConnections", "ClientProtocol",
+      "ClientServices",
       "JSONText", "LoopEnvironment",
     ],
     external: nio + ["CWebFiles"], exclude: ["Dashboard", "OpenAPI/schemas.json"]),
   library("Sources/API/ClientConnections", ["ClientProtocol", "ClientServices"], external: nio),
+  library("Sources/API/HTTP2Transport", base, external: nio + ["CNghttp2"]),
   library(
     "Sources/API/EtcdAPI",
     base + [
-      "ClientConnections", "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore",
+      "ClientConnections", "HTTP2Transport", "ClientProtocol", "ClientServices", "JSONText",
+      "KeyValueStore",
       "LoopEnvironment",
     ],
-    external: nio + crypto + ["CNghttp2", "CZlib"]),
+    external: nio + crypto + ["CZlib"]),
   library(
     "Sources/API/KeyValueClient",
-    base + ["AddressDefinition", "ClientProtocol", "JSONText", "NetworkTypes"],
+    base + ["AddressDefinition", "AdminJSON", "ClientProtocol", "JSONText", "NetworkTypes"],
     external: http + tls),
-  library("Sources/Addresses/LinuxNetwork", ["Determinism", "NetworkTypes"]),
+  library("Sources/Addresses/LinuxNetwork", ["Determinism", "NetworkTypes", "ProcessSupport"]),
   library(
     "Sources/Addresses/AddressGuard",
     base + [
-      "NetworkTypes", "GuardProtocol", "GuardCore", "UnitSupervision", "LinuxNetwork", "LineOutput",
+      "NetworkTypes", "GuardProtocol", "GuardCore", "UnitSupervision", "LinuxNetwork",
+      "ProcessSupport",
       "ChildProcesses",
     ],
     external: ["CProcess"]),
@@ -203,7 +194,7 @@ let ioTargets: [Target] = [
     "Sources/Addresses/AddressRuntime",
     base + [
       "AddressHosting", "ChildProcesses", "ClientProtocol", "GuardProtocol", "LinuxNetwork",
-      "NetworkTypes", "NodeRuntime", "PeerProtocol", "DurableFiles", "BlockingWork",
+      "NetworkTypes", "NodeRuntime", "PeerProtocol", "DurableFiles", "ProcessSupport",
     ], external: nio + tls + log + ["CProcess"]),
   library(
     "Sources/Server/PeerSockets", base + ["LoopEnvironment", "NetworkTypes", "PeerProtocol"],
@@ -212,7 +203,7 @@ let ioTargets: [Target] = [
     "Sources/Server/NodeRuntime",
     base + [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore", "PeerProtocol",
-      "VirtualIP", "Replica", "Backups", "BlockingWork", "LoopEnvironment",
+      "AddressOwnership", "Replica", "Backups", "ProcessSupport", "LoopEnvironment",
     ], external: nio + concurrency + log + ["CProcess"]),
   library(
     "Sources/Server/Credentials",
@@ -229,10 +220,9 @@ let ioTargets: [Target] = [
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
   library("Sources/Server/NodeConfig", base + ["JSONText", "NetworkTypes"], external: ["CYAML"]),
   library(
-    "Sources/Server/Certificates", ["BlockingWork", "DurableFiles", "LoopEnvironment"],
+    "Sources/Server/Certificates", ["ProcessSupport", "DurableFiles", "LoopEnvironment"],
     external: certificates + tls + nio),
-  library("Sources/Server/ChildProcesses", ["BlockingWork"], external: ["CProcess"]),
-  library("Sources/Server/LineOutput", external: ["CProcess"]),
+  library("Sources/Server/ChildProcesses", ["ProcessSupport"], external: ["CProcess"]),
   library(
     "Sources/Server/QuoinServer",
     base + [
@@ -240,14 +230,14 @@ let ioTargets: [Target] = [
       "ClientServices", "ClusterBootstrap", "Credentials", "EntryFormat", "EtcdAPI",
       "GuardProtocol", "HTTPAPI", "JSONText", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol", "PeerSockets",
-      "PosixStorage", "RaftCore", "Replica", "VirtualIP", "WriteAheadLog", "AddressHosting",
-      "AddressRuntime", "DurableFiles", "HostProbes", "BlockingWork", "ClientConnections",
+      "PosixStorage", "RaftCore", "Replica", "AddressOwnership", "WriteAheadLog", "AddressHosting",
+      "AddressRuntime", "DurableFiles", "HostProbes", "ProcessSupport", "ClientConnections",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library(
     "Sources/Admin/AdminSupport", base + ["ClientProtocol", "CommandFailures"], external: system),
   library(
     "Sources/Admin/CommandOutput",
-    base + ["AdminSupport", "ClientProtocol", "JSONText", "LineOutput"]),
+    base + ["AdminSupport", "ClientProtocol", "JSONText", "ProcessSupport"]),
   library(
     "Sources/Admin/ClusterBootstrap",
     base + [
@@ -282,7 +272,9 @@ let ioTargets: [Target] = [
     external: nio + system),
   executable(
     "Sources/Commands/kvnode",
-    base + ["ChildProcesses", "HTTPAPI", "JSONText", "LineOutput", "NodeConfig", "QuoinServer"],
+    base + [
+      "ChildProcesses", "HTTPAPI", "JSONText", "ProcessSupport", "NodeConfig", "QuoinServer",
+    ],
     external: nio + concurrency + log + ["CBuildInfo", "CCrashReport", "CProcess", "CHeap"]),
   executable(
     "Sources/Commands/kvctl",
@@ -290,7 +282,8 @@ let ioTargets: [Target] = [
       "ClusterManifest", "AdminSupport", "Backups", "Certificates", "ChildProcesses",
       "ClientProtocol", "Benchmark", "CommandOutput",
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
-      "KeyValueClient", "KeyValueStore", "LineOutput", "LinuxNetwork", "NetworkTypes", "NodeConfig",
+      "KeyValueClient", "KeyValueStore", "ProcessSupport", "LinuxNetwork", "NetworkTypes",
+      "NodeConfig",
       "PosixStorage", "WriteAheadLog", "Epochs",
     ], external: arguments + nio + system + ["CBuildInfo", "CCrashReport", "CProcess"]),
   executable(
@@ -310,15 +303,15 @@ let harnessTargets: [Target] = [
     "Jepsen-style/Sources/SimulatedHosts",
     base + [
       "AddressHosting", "ClientProtocol", "GuardCore", "GuardProtocol", "NetworkTypes",
-      "UnitSupervision", "VirtualIP", "Exemptions",
+      "UnitSupervision", "AddressOwnership", "Exemptions",
     ]),
   library(
     "Jepsen-style/Sources/SimulatedWorld",
     base + [
       "ClientProtocol", "EntryFormat", "RaftCore", "WriteAheadLog", "KeyValueStore",
-      "ClientServices", "PeerProtocol", "NetworkTypes", "VirtualIP", "Replica", "Faults",
+      "ClientServices", "PeerProtocol", "NetworkTypes", "AddressOwnership", "Replica", "Faults",
       "Histories", "Properties", "AddressHosting", "GuardProtocol", "SimulatedHosts", "Backups",
-      "SimulatedStorage", "Exemptions", "CommandFailures", "Epochs",
+      "SimulatedStorage", "Exemptions", "CommandFailures", "Epochs", "ClusterHealth",
     ]),
   library(
     "Jepsen-style/Sources/ClusterHarness",
@@ -334,7 +327,7 @@ let harnessTargets: [Target] = [
   .executableTarget(
     name: "SimulationWorker", dependencies: ["Faults", "SimulatedWorld", "SimulationJobs"],
     path: "Jepsen-style/Sources/SimulationWorker", swiftSettings: settings,
-    linkerSettings: linking + singleThreadedLinking),
+    linkerSettings: linking(singleThreadedFlags)),
   .executableTarget(
     name: "faultlab",
     dependencies: [
@@ -356,7 +349,7 @@ let testTargets: [Target] = [
   tests("Tests/SourceRulesTests"),
   tests("Tests/BaseTypesTests", base + ["EntryFormat"]),
   tests("Tests/JSONTextTests", ["Determinism", "JSONText"]),
-  tests("Tests/ClientProtocolTests", base + ["ClientProtocol"]),
+  tests("Tests/ClientProtocolTests", base + ["ClientProtocol", "ClusterHealth"]),
   tests("Tests/AddressDefinitionTests", base + ["AddressDefinition"]),
   tests("Tests/ClusterManifestTests", base + ["ClusterManifest"]),
   tests("Tests/RaftCoreTests", base + ["RaftCore"]),
@@ -366,12 +359,13 @@ let testTargets: [Target] = [
     base + ["NetworkTypes", "EntryFormat", "ClientProtocol", "KeyValueStore"]),
   tests("Tests/PeerProtocolTests", base + ["NetworkTypes", "EntryFormat", "PeerProtocol"]),
   tests("Tests/NetworkTypesTests", ["Determinism", "NetworkTypes"]),
-  tests("Tests/VirtualIPTests", base + ["NetworkTypes", "ClientProtocol", "VirtualIP"]),
+  tests(
+    "Tests/AddressOwnershipTests", base + ["NetworkTypes", "ClientProtocol", "AddressOwnership"]),
   tests("Tests/ClientServicesTests", base + ["ClientProtocol", "ClientServices", "KeyValueStore"]),
   tests("Tests/GuardProtocolTests", base + ["NetworkTypes", "GuardProtocol"]),
   tests("Tests/ChildProcessesTests", ["ChildProcesses"]),
   tests("Tests/DurableFilesTests", ["DurableFiles"]),
-  tests("Tests/LineOutputTests", ["LineOutput"]),
+  tests("Tests/ProcessSupportTests", ["ProcessSupport"]),
   tests(
     "Tests/LinuxNetworkTests",
     [
@@ -382,7 +376,9 @@ let testTargets: [Target] = [
   tests("Tests/UnitSupervisionTests", base + ["NetworkTypes", "GuardProtocol", "UnitSupervision"]),
   tests(
     "Tests/AddressHostingTests",
-    base + ["NetworkTypes", "ClientProtocol", "GuardProtocol", "VirtualIP", "AddressHosting"]),
+    base + [
+      "NetworkTypes", "ClientProtocol", "GuardProtocol", "AddressOwnership", "AddressHosting",
+    ]),
   tests(
     "Tests/AddressRuntimeTests",
     ["Determinism", "NetworkTypes", "AddressHosting", "AddressRuntime"], external: nio + log),
@@ -395,8 +391,9 @@ let testTargets: [Target] = [
   tests(
     "Tests/ReplicaTests",
     base + [
-      "ClientProtocol", "KeyValueStore", "PeerProtocol", "RaftCore", "NetworkTypes", "VirtualIP",
-      "Replica", "ClientServices", "WriteAheadLog",
+      "ClientProtocol", "KeyValueStore", "PeerProtocol", "RaftCore", "NetworkTypes",
+      "AddressOwnership",
+      "Replica", "ClientServices", "WriteAheadLog", "ClusterHealth",
     ]),
   tests("Tests/NodeConfigTests", ["NetworkTypes", "NodeConfig"]),
   tests(
@@ -444,12 +441,12 @@ let testTargets: [Target] = [
     "Tests/NodeRuntimeTests",
     base + [
       "ClientProtocol", "KeyValueStore", "RaftCore", "WriteAheadLog", "Replica", "PosixStorage",
-      "NodeRuntime", "VirtualIP",
+      "NodeRuntime", "AddressOwnership",
     ], external: concurrency + log + embedded),
   tests(
     "Tests/QuoinServerTests",
     base + [
-      "ClientProtocol", "RaftCore", "NetworkTypes", "VirtualIP", "GuardProtocol", "Replica",
+      "ClientProtocol", "RaftCore", "NetworkTypes", "AddressOwnership", "GuardProtocol", "Replica",
       "HTTPAPI", "QuoinServer", "Certificates", "KeyValueClient", "NodeConfig", "NodeRuntime",
       "ClusterBootstrap", "AddressHosting", "AddressRuntime", "ClusterHarness", "PosixStorage",
     ], external: nio + log + embedded),
@@ -498,7 +495,7 @@ let testableTargets: [Target] =
     // Run by scripts/bench/compare-etcd.
     executable(
       "Tests/ReplicaLoad",
-      base + ["BlockingWork", "ClientProtocol", "ClientServices", "NodeRuntime", "QuoinServer"],
+      base + ["ProcessSupport", "ClientProtocol", "ClientServices", "NodeRuntime", "QuoinServer"],
       external: nio + log + arguments + ["CHeap", "CProcess"]),
     library(
       "Tests/FuzzTargets",
@@ -517,46 +514,6 @@ let testableTargets: [Target] =
         swiftSettings: settings, linkerSettings: [.unsafeFlags(fuzzerFlags)])
     ] : [])
 
-let package = Package(
-  name: "quoin",
-  products: [
-    .library(name: "RaftCore", targets: ["RaftCore", "RaftTypes", "Determinism", "BinaryCodec"]),
-    .library(
-      name: "WriteAheadLog",
-      targets: ["WriteAheadLog", "EntryFormat", "RaftTypes", "Determinism", "BinaryCodec"]),
-    .library(name: "PosixStorage", targets: ["PosixStorage"]),
-    .library(
-      name: "KeyValueStore",
-      targets: ["KeyValueStore", "ClientProtocol", "RaftTypes", "Determinism", "BinaryCodec"]),
-    .library(name: "KeyValueClient", targets: ["KeyValueClient"]),
-    .library(name: "QuoinServer", targets: ["QuoinServer"]),
-    // Further modules that Tests/Benchmarks measures.
-    .library(name: "Parts", targets: ["JSONText", "PeerProtocol", "PosixStorage"]),
-    .executable(name: "kvnode", targets: ["kvnode"]),
-    .executable(name: "kvctl", targets: ["kvctl"]),
-    .executable(name: "vipguard", targets: ["vipguard"]),
-    .executable(name: "faultlab", targets: ["faultlab"]),
-    .executable(name: "SimulationWorker", targets: ["SimulationWorker"]),
-    .library(
-      name: "FaultHarness",
-      targets: ["Faults", "Histories", "Properties", "SimulatedWorld", "SmallWorlds"]),
-  ],
-  dependencies: [
-    .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
-    .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
-    .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
-    .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
-    .package(url: "https://github.com/apple/swift-asn1", from: "1.7.0"),
-    .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
-    .package(url: "https://github.com/apple/swift-system", from: "1.8.0"),
-    .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
-    // Must stay last: see QUOIN_WITHOUT_TEST_PACKAGES below.
-    .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
-  ],
-  targets: deterministicTargets + ioTargets + harnessTargets + testTargets
-    + (testable.isEmpty ? [] : testableTargets)
-)
-
 // A deterministic module depends only on deterministic modules.
 for target in deterministicTargets {
   for dependency in target.dependencies {
@@ -566,38 +523,53 @@ for target in deterministicTargets {
   }
 }
 
-// MARK: Partial builds
+// MARK: The package
 
-// `scripts/test --only` builds these test targets and no others.
-if let only = names(in: "QUOIN_TESTS") {
-  package.targets.removeAll { $0.type == .test && !only.contains($0.name) }
-}
+let wanted = words(in: "QUOIN_TARGETS")
+let allTargets =
+  deterministicTargets + ioTargets + harnessTargets + testTargets
+  + (isTestable ? testableTargets : [])
 
-// `swift build` takes one product or all. This makes "all" the named executables.
-if let executables = names(in: "QUOIN_EXECUTABLES") {
-  var needed = Set<String>()
-  var pending = executables
-  while let name = pending.popLast() {
-    guard needed.insert(name).inserted else { continue }
-    let dependencies = package.targets.first { $0.name == name }?.dependencies ?? []
-    pending += dependencies.compactMap(localName)
-  }
-  package.targets.removeAll { !needed.contains($0.name) }
-  package.products.removeAll { !executables.contains($0.name) }
-}
-
-// Only tests use swift-nio-http2, so the scripts do not fetch it before they first build tests.
-// Removing it later would rewrite Package.resolved, and SwiftPM would warn if it were unused. A
-// dependency for another platform counts as a use and builds nothing. SimulationWorker is also
-// built without any package.
-if Context.environment["QUOIN_WITHOUT_TEST_PACKAGES"] != nil {
-  package.targets.removeAll { $0.type == .test }
-  package.dependencies.removeLast()
-} else if !package.targets.contains(where: { $0.name == "EtcdAPITests" }) {
-  package.targets.first { $0.type == .executable && $0.name != "SimulationWorker" }?
-    .dependencies.append(
-      .product(name: "NIOHTTP2", package: "swift-nio-http2", condition: .when(platforms: [.wasi])))
-}
+let package = Package(
+  name: "quoin",
+  products: !wanted.isEmpty
+    ? []
+    : [
+      .library(name: "RaftCore", targets: ["RaftCore", "RaftTypes", "Determinism", "BinaryCodec"]),
+      .library(
+        name: "WriteAheadLog",
+        targets: ["WriteAheadLog", "EntryFormat", "RaftTypes", "Determinism", "BinaryCodec"]),
+      .library(name: "PosixStorage", targets: ["PosixStorage"]),
+      .library(
+        name: "KeyValueStore",
+        targets: ["KeyValueStore", "ClientProtocol", "RaftTypes", "Determinism", "BinaryCodec"]),
+      .library(name: "KeyValueClient", targets: ["KeyValueClient"]),
+      .library(name: "QuoinServer", targets: ["QuoinServer"]),
+      // Further modules that Tests/Benchmarks measures.
+      .library(name: "Parts", targets: ["JSONText", "PeerProtocol", "PosixStorage"]),
+      .executable(name: "kvnode", targets: ["kvnode"]),
+      .executable(name: "kvctl", targets: ["kvctl"]),
+      .executable(name: "vipguard", targets: ["vipguard"]),
+      .executable(name: "faultlab", targets: ["faultlab"]),
+      .executable(name: "SimulationWorker", targets: ["SimulationWorker"]),
+      .library(
+        name: "FaultHarness",
+        targets: ["Faults", "Histories", "Properties", "SimulatedWorld"]),
+    ],
+  dependencies: [
+    .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
+    .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
+    .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
+    .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
+    .package(url: "https://github.com/apple/swift-asn1", from: "1.7.0"),
+    .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
+    .package(url: "https://github.com/apple/swift-system", from: "1.8.0"),
+    .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
+    // Only tests use this one.
+    .package(url: "https://github.com/apple/swift-nio-http2", from: "1.46.0"),
+  ],
+  targets: wanted.isEmpty ? allTargets : select(wanted, from: allTargets)
+)
 
 // MARK: Helpers
 
@@ -614,7 +586,7 @@ func executable(_ path: String, _ modules: [String], external: [Target.Dependenc
   .executableTarget(
     name: moduleName(at: path), dependencies: modules.map { .target(name: $0) } + external,
     path: path, swiftSettings: swiftSettings(at: path),
-    linkerSettings: linking + (path.hasPrefix("Sources/Commands/") ? portableLinking : []))
+    linkerSettings: linking(path.hasPrefix("Sources/Commands/") ? portableFlags : []))
 }
 
 func tests(_ path: String, _ modules: [String] = [], external: [Target.Dependency] = []) -> Target {
@@ -635,7 +607,7 @@ func example(_ name: String, _ modules: [String]) -> Target {
 
 /// A package that depends on this one gets no unsafe flags, and so optimizes every module.
 func swiftSettings(at path: String) -> [SwiftSetting] {
-  settings + (!testable.isEmpty && coldModules.contains(moduleName(at: path)) ? unoptimized : [])
+  settings + (isTestable && coldModules.contains(moduleName(at: path)) ? unoptimized : [])
 }
 
 func moduleName(at path: String) -> String { String(path.split(separator: "/").last ?? "") }
@@ -648,6 +620,26 @@ func localName(of dependency: Target.Dependency) -> String? {
   }
 }
 
-func names(in variable: String) -> [String]? {
-  Context.environment[variable]?.split(separator: " ").map(String.init)
+/// The named targets, and all that they depend on.
+func select(_ names: [String], from allTargets: [Target]) -> [Target] {
+  var needed = Set<String>()
+  var pending = names
+  while let name = pending.popLast() {
+    guard needed.insert(name).inserted else { continue }
+    pending += allTargets.first { $0.name == name }?.dependencies.compactMap(localName) ?? []
+  }
+  return allTargets.filter { needed.contains($0.name) }
+}
+
+/// Foundation's static archives need these libraries, but do not declare them.
+func linking(_ flags: [String]) -> [LinkerSetting] {
+  let runtime = [
+    "-static-stdlib", "-use-ld=lld", "-l_FoundationCShims", "-l_FoundationCollections",
+    "-lswiftSynchronization", "-lstdc++",
+  ]
+  return hasStaticRuntime ? [.unsafeFlags(runtime + flags)] : []
+}
+
+func words(in variable: String) -> [String] {
+  Context.environment[variable]?.split(separator: " ").map(String.init) ?? []
 }

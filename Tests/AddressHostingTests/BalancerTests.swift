@@ -1,11 +1,11 @@
 import AddressHosting
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import GuardProtocol
 import NetworkTypes
 import RaftTypes
 import Testing
-import VirtualIP
 
 @Suite("Load balancers on their host")
 struct BalancerTests {

@@ -1,11 +1,11 @@
 import AddressHosting
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import GuardProtocol
 import NetworkTypes
 import RaftTypes
 import Testing
-import VirtualIP
 
 @Suite("A managed unit, as kvnode sees it")
 struct ManagedUnitTests {

@@ -1,10 +1,10 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import GuardProtocol
 import NetworkTypes
 import RaftTypes
 import Testing
-import VirtualIP
 
 @testable import AddressHosting
 

@@ -1,8 +1,8 @@
+import AddressOwnership
 import Determinism
 import GuardProtocol
 import RaftTypes
 import Testing
-import VirtualIP
 
 @Suite("Draining a service address")
 struct ServiceDrainTests {

@@ -1,3 +1,4 @@
+import ClusterHealth
 import RaftTypes
 import Testing
 

@@ -123,13 +123,13 @@ struct BinaryEncodingTests {
     }
     try check(ClientCall(.services(.report(report)), timeoutMilliseconds: 1))
     var samples = SampleGenerator(seed: 5)
-    try check(ClientReply(stamp: samples.reply().stamp, body: .services(.overview(overview))))
+    try check(ClientReply(header: samples.reply().header, body: .services(.overview(overview))))
     try check(VIPFailoverRecord(downtime: .seconds(1)))
     try check(ClientCall(.services(.forcePin("web", true)), timeoutMilliseconds: 1))
     for response in [
       ServiceAddressResponse.forced(address), .pinsRejected([address], allowed: [1]),
     ] {
-      try check(ClientReply(stamp: samples.reply().stamp, body: .services(response)))
+      try check(ClientReply(header: samples.reply().header, body: .services(response)))
     }
     let changes: [AddressPinChange] = [
       .pin, .unpin, .hostIsOff(NodeID(2)), .end(assignment: 1, LogIndex(3)),

@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClusterHealth
 import Determinism
 import RaftTypes
 import Testing

@@ -1,3 +1,4 @@
+import ClusterHealth
 import Testing
 
 @testable import ClientProtocol

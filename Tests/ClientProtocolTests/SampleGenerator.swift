@@ -186,7 +186,7 @@ extension SampleGenerator {
       .snapshotTaken(position, bytes: number()), .status(status()), .failed(error()),
       .membership(view()), .found(stateQueryResult()),
     ]
-    return ClientReply(stamp: stamp, body: pick(bodies))
+    return ClientReply(header: stamp, body: pick(bodies))
   }
 
   mutating func error() -> ClientError {

@@ -1,3 +1,4 @@
+import BinaryCodec
 import ClientProtocol
 import Determinism
 import RaftTypes

@@ -87,7 +87,7 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
     guard !page.revisions.isEmpty else { return }
     work += page.revisions.reduce(0) { $0 + $1.events.count }
     watch.hasDemand = false
-    watch.subscriber?.receive(.reply(ClientReply(stamp: header, body: .changes(page.revisions))))
+    watch.subscriber?.receive(.reply(ClientReply(header: header, body: .changes(page.revisions))))
   }
 
   private func serve(_ call: ClientCall) -> ClientReply.Body {
@@ -117,7 +117,7 @@ final class CountingNode: ClientCallPort, TimeAndRandomSource {
     work += 1
     calls.append { [self] in
       let body = serve(call)
-      receiver.deliver(ClientReply(stamp: header, body: body), tag: tag)
+      receiver.deliver(ClientReply(header: header, body: body), tag: tag)
     }
   }
 

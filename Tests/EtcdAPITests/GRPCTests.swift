@@ -1,4 +1,5 @@
 import ClientProtocol
+import HTTP2Transport
 import KeyValueStore
 import NIOHTTP2
 import Testing
@@ -70,12 +71,12 @@ struct GRPCTests {
     let grpc = try EmbeddedGRPCConnection()
     grpc.growWindow(1 << 20)
     let ping = { grpc.write(.ping(HTTP2PingData(withInteger: 1), ack: false)) }
-    for _ in 0..<5 * Limits.pingsPerSecond {
+    for _ in 0..<5 * HTTP2Limits.pingsPerSecond {
       ping()
       try #require(try grpc.call("/etcdserverpb.KV/Range", key("a")).grpcStatus == "0")
     }
     #expect(!grpc.receivedGoAway)
-    for _ in 0..<20 * Limits.pingsPerSecond { ping() }
+    for _ in 0..<20 * HTTP2Limits.pingsPerSecond { ping() }
     _ = try? grpc.receive()
     #expect(grpc.server.connections.isEmpty)
   }

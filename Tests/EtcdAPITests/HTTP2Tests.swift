@@ -1,6 +1,7 @@
 import ClientConnections
 import ClientProtocol
 import ClientServices
+import HTTP2Transport
 import NIOCore
 import NIOEmbedded
 import NIOHPACK
@@ -38,10 +39,10 @@ struct HTTP2Tests {
     client.call()
     #expect(try client.exchange().map(\.type) == [.headers, .data, .headers])
     #expect(client.server.services.openContexts == 0)
-    for _ in 3000..<Limits.resets { client.add(.reset, cancel, on: 1) }
+    for _ in 3000..<HTTP2Limits.resets { client.add(.reset, cancel, on: 1) }
     #expect(try client.closeReason() == nil)
     client.loop.advanceTime(by: .seconds(1))
-    for _ in 0..<Limits.resetsPerSecond { client.add(.reset, cancel, on: 1) }
+    for _ in 0..<HTTP2Limits.resetsPerSecond { client.add(.reset, cancel, on: 1) }
     #expect(try client.closeReason() == nil)
     client.add(.reset, cancel, on: 1)
     #expect(try client.closeReason() == "too_many_resets")
@@ -50,7 +51,7 @@ struct HTTP2Tests {
   @Test("resets that a client provokes are limited too")
   func provokedResets() throws {
     let (first, second) = (client.open(watch), client.open(watch))
-    for _ in 0..<Limits.resets { client.add(.reset, cancel, on: first) }
+    for _ in 0..<HTTP2Limits.resets { client.add(.reset, cancel, on: first) }
     #expect(try client.closeReason() == nil)
     client.add(.windowUpdate, RawHTTP2Client.bytes(Int32.max), on: second)
     #expect(try client.closeReason() != nil)
@@ -92,7 +93,7 @@ struct HTTP2Tests {
   @Test("CONTINUATION frames are limited", arguments: [1, Int.max])
   func continuations(readSize: Int) throws {
     let id = client.open(watch, flags: 0)
-    for _ in 0..<Limits.continuationFrames { client.add(.continuation, on: id) }
+    for _ in 0..<HTTP2Limits.continuationFrames { client.add(.continuation, on: id) }
     #expect(try client.closeReason(readSize: readSize) == nil)
     client.add(.continuation, on: id)
     #expect(try client.closeReason(readSize: readSize) == "too_many_continuations")
@@ -111,7 +112,7 @@ struct HTTP2Tests {
   @Test("empty DATA frames are limited")
   func emptyFrames() throws {
     let id = client.open(watch)
-    for _ in 0..<Limits.emptyFrames { client.add(.data, on: id) }
+    for _ in 0..<HTTP2Limits.emptyFrames { client.add(.data, on: id) }
     #expect(try client.closeReason() == nil)
     client.add(.data, on: id)
     #expect(try client.closeReason() == "too_many_empty_frames")
@@ -121,13 +122,15 @@ struct HTTP2Tests {
     "control frames are limited", arguments: [RawHTTP2Client.FrameType.ping, .settings, .priority])
   func controlFrames(type: RawHTTP2Client.FrameType) throws {
     let payload = [UInt8](repeating: 0, count: type == .ping ? 8 : type == .priority ? 5 : 0)
-    for _ in 0...Limits.pingsPerSecond { client.add(type, payload, on: type == .priority ? 1 : 0) }
+    for _ in 0...HTTP2Limits.pingsPerSecond {
+      client.add(type, payload, on: type == .priority ? 1 : 0)
+    }
     #expect(try client.closeReason() == "too_many_pings")
   }
 
   @Test("concurrent streams are limited")
   func streams() throws {
-    for _ in 0..<Limits.streams { _ = client.open("/etcdserverpb.KV/Put") }
+    for _ in 0..<HTTP2Limits.streams { _ = client.open("/etcdserverpb.KV/Put") }
     #expect(try client.closeReason() == nil)
     client.call()
     #expect(try client.closeReason() != nil)
@@ -137,12 +140,12 @@ struct HTTP2Tests {
   func unreadFrames() throws {
     client.socket.isFull = true
     var count = 0
-    while try client.closeReason() == nil, count < 2 * Limits.controlFrames {
+    while try client.closeReason() == nil, count < 2 * HTTP2Limits.controlFrames {
       client.loop.advanceTime(by: .seconds(10))
       for _ in 0..<1000 { client.add(.ping, RawHTTP2Client.bytes(UInt64(1))) }
       count += 1000
     }
-    #expect((Limits.controlFrames...Limits.controlFrames + 2000).contains(count))
+    #expect((HTTP2Limits.controlFrames...HTTP2Limits.controlFrames + 2000).contains(count))
   }
 
   @Test("a full socket holds one write, and the rest follows when it drains")

@@ -1,3 +1,4 @@
+import BinaryCodec
 import ClientProtocol
 import ClientServices
 import EtcdAPI
@@ -93,7 +94,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
   func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     beforeRequest(call.request)
     let body = perform(call.request, as: call.caller)
-    receiver.deliver(ClientReply(stamp: header, body: body), tag: tag)
+    receiver.deliver(ClientReply(header: header, body: body), tag: tag)
     for watch in watches { watch.poll() }
   }
 

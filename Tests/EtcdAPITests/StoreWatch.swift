@@ -71,6 +71,6 @@ final class StoreWatch: Subscription {
 
   private func emit(_ body: ClientReply.Body) {
     hasDemand = false
-    subscriber.receive(.reply(ClientReply(stamp: port.header, body: body)))
+    subscriber.receive(.reply(ClientReply(header: port.header, body: body)))
   }
 }

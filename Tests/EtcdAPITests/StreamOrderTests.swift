@@ -79,7 +79,7 @@ final class StreamOrderTests {
   }
 
   private func update(_ watch: Int, _ body: ClientReply.Body, reads: Bool = true) {
-    port.consumers[watch].receive(.reply(ClientReply(stamp: port.header, body: body)))
+    port.consumers[watch].receive(.reply(ClientReply(header: port.header, body: body)))
     if reads { sink.read() }
   }
 

@@ -1,5 +1,6 @@
 import ClientConnections
 import ClientServices
+import LoopEnvironment
 import NIOCore
 import NIOEmbedded
 import Testing

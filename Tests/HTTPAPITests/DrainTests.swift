@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import LoopEnvironment
 import NIOCore
 import NIOEmbedded
 import RaftTypes

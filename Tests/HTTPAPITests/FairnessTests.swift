@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientConnections
 import ClientProtocol
 import ClientServices
+import LoopEnvironment
 import NIOCore
 import NIOEmbedded
 import Synchronization
@@ -184,7 +185,7 @@ struct FairnessTests {
   func largePages() throws {
     let http = try connect { _ in }
     let (queue, accounts) = (http.server.largeMessages, http.server.group.accounts)
-    let reply = ClientReply(stamp: http.node.header, body: .failed(.connectionLimit))
+    let reply = ClientReply(header: http.node.header, body: .failed(.connectionLimit))
     var order: [String] = []
     for user in ["noisy", "noisy", "noisy", "noisy", "ann"] {
       queue.submit(reply, for: accounts[.user(user)]) { _ in order.append(user) }

@@ -139,7 +139,7 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   /// Replies to the pending call at `index`, by default the oldest.
   func reply(_ body: ClientReply.Body, to index: Int = 0) {
     let pending = pendingCalls.remove(at: index)
-    pending.receiver.deliver(ClientReply(stamp: header, body: body), tag: pending.tag)
+    pending.receiver.deliver(ClientReply(header: header, body: body), tag: pending.tag)
   }
 
   /// The command of the oldest pending call, or nil if that call is not a write.

@@ -160,7 +160,7 @@ struct LockRoutesTests {
     func emit(_ revision: UInt64, _ events: KeyEvent...) {
       let change = RevisionEvents(revision: Revision(revision), events: events)
       node.subscriptions.last?.emit(
-        .reply(ClientReply(stamp: node.header, body: .changes([change]))))
+        .reply(ClientReply(header: node.header, body: .changes([change]))))
     }
     try http.request("GET", "/v1/elections/e/watch")
     #expect(node.query == RangeQuery(range: .prefix(name + "/".utf8)))

@@ -33,7 +33,7 @@ struct StoreBackend {
         let page = try? store.changes(after: WatchPosition(Revision(from.number - 1)), query),
         !page.revisions.isEmpty
       else { continue }
-      let reply = ClientReply(stamp: http.node.header, body: .changes(page.revisions))
+      let reply = ClientReply(header: http.node.header, body: .changes(page.revisions))
       subscription.emit(.reply(reply))
     }
     serve(http)

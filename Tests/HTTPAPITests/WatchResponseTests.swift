@@ -37,7 +37,7 @@ struct WatchResponseTests {
   }
 
   private func reply(_ body: ClientReply.Body) -> WatchUpdate {
-    .reply(ClientReply(stamp: FakeNode().header, body: body))
+    .reply(ClientReply(header: FakeNode().header, body: body))
   }
 
   private func text(_ http: EmbeddedHTTPConnection) throws -> String {

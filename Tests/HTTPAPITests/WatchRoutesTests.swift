@@ -21,7 +21,7 @@ struct WatchRoutesTests {
   }
 
   private func emit(_ body: ClientReply.Body) {
-    node.subscriptions.last?.emit(.reply(ClientReply(stamp: node.header, body: body)))
+    node.subscriptions.last?.emit(.reply(ClientReply(header: node.header, body: body)))
   }
 
   private static let changes = ClientReply.Body.changes([
@@ -74,7 +74,7 @@ struct WatchRoutesTests {
         node: node.header.node, term: node.header.term, index: node.header.index,
         revision: Revision(newest))
       pending.receiver.deliver(
-        ClientReply(stamp: header, body: .progress(Revision(newest))), tag: pending.tag)
+        ClientReply(header: header, body: .progress(Revision(newest))), tag: pending.tag)
       if status == 200 {
         #expect(query?.from == Revision(100))
       } else {

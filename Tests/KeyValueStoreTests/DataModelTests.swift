@@ -1,3 +1,4 @@
+import BinaryCodec
 import ClientProtocol
 import RaftTypes
 import Testing

@@ -1,6 +1,7 @@
 import Determinism
 import Glibc
 import NetworkTypes
+import ProcessSupport
 import TestTraits
 import Testing
 

@@ -1,4 +1,5 @@
 import Determinism
+import ProcessSupport
 import RaftTypes
 import Replica
 import TestTraits

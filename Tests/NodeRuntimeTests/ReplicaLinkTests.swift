@@ -38,7 +38,7 @@ struct ReplicaLinkTests {
         node: NodeID(1), term: .zero, index: .zero, revision: Revision(revision))
       port.update(header, leader: nil, isReplayingLog: true)
       router.publishStatus()
-      return ClientReply(stamp: header, body: .progress(header.revision))
+      return ClientReply(header: header, body: .progress(header.revision))
     }
   }
 
@@ -55,7 +55,7 @@ struct ReplicaLinkTests {
     func deliver(_ reply: ClientReply, tag: UInt64) {
       tags.append(tag)
       if reply.body == .failed(CallBacklog.rejection) { rejected.append(tag) }
-      if link.header.revision < reply.stamp.revision { staleHeaders += 1 }
+      if link.header.revision < reply.header.revision { staleHeaders += 1 }
     }
 
     func receive(_ update: WatchUpdate) {

@@ -1,3 +1,4 @@
+import BinaryCodec
 import ClientProtocol
 import Glibc
 import KeyValueStore

@@ -1,10 +1,10 @@
+import AddressOwnership
 import Determinism
 import NIOCore
 import NIOEmbedded
 import RaftTypes
 import Replica
 import Testing
-import VirtualIP
 
 @testable import NodeRuntime
 

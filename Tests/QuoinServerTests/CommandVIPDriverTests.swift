@@ -1,9 +1,9 @@
+import AddressOwnership
 import Determinism
 import Glibc
 import RaftTypes
 import TestTraits
 import Testing
-import VirtualIP
 
 @testable import QuoinServer
 

@@ -1,3 +1,4 @@
+import AddressOwnership
 import Determinism
 import Glibc
 import HTTPAPI
@@ -6,9 +7,9 @@ import NIOCore
 import NIOPosix
 import NetworkTypes
 import NodeRuntime
+import ProcessSupport
 import Replica
 import Synchronization
-import VirtualIP
 
 @testable import QuoinServer
 

@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import Glibc
@@ -8,7 +9,6 @@ import RaftTypes
 import Synchronization
 import TestTraits
 import Testing
-import VirtualIP
 
 @testable import QuoinServer
 

@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import Glibc
@@ -8,11 +9,11 @@ import NIOCore
 import NIOPosix
 import NetworkTypes
 import NodeRuntime
+import ProcessSupport
 import RaftCore
 import RaftTypes
 import Replica
 import Synchronization
-import VirtualIP
 
 @testable import QuoinServer
 

@@ -20,7 +20,7 @@ struct NodeQueryTests {
 
     func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
       callers.append(call.caller)
-      receiver.deliver(ClientReply(stamp: header, body: .progress(header.revision)), tag: tag)
+      receiver.deliver(ClientReply(header: header, body: .progress(header.revision)), tag: tag)
     }
 
     func deliver(_ reply: ClientReply, tag: UInt64) { replies.append(tag) }

@@ -1,6 +1,6 @@
-import BlockingWork
 import CProcess
 import Glibc
+import ProcessSupport
 
 /// Takes its share of one CPU until the process exits.
 enum CompetingThread {

@@ -32,7 +32,7 @@ struct BackgroundReadTests {
     let scan = try #require(replicas[leader].scans.first)
     replicas.step(leader, scan.run(at: replicas.now))
     #expect(values(replicas.reply(leader, read)) == ["1"])
-    #expect(replicas.reply(leader, read)?.stamp.index == readIndex)
+    #expect(replicas.reply(leader, read)?.header.index == readIndex)
   }
 
   @Test("a follower also runs long reads in the background")

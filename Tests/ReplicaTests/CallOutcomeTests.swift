@@ -1,3 +1,4 @@
+import BinaryCodec
 import ClientProtocol
 import Determinism
 import KeyValueStore
@@ -24,7 +25,7 @@ struct CallOutcomeTests {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let tag = replicas.call(followers[0], .put("a", "1"))
     #expect(replicas.isWritten(followers[0], tag))
-    #expect(replicas.reply(followers[0], tag)?.stamp.node == NodeID(UInt64(leader)))
+    #expect(replicas.reply(followers[0], tag)?.header.node == NodeID(UInt64(leader)))
   }
 
   @Test("an appended write that is not confirmed in time is unknown and not to be repeated")

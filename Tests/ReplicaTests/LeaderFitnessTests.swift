@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import KeyValueStore
@@ -6,7 +7,6 @@ import RaftTypes
 import Replica
 import TestTraits
 import Testing
-import VirtualIP
 
 @Suite("An unhealthy leader transfers leadership")
 struct LeaderFitnessTests {

@@ -1,10 +1,11 @@
+import AddressOwnership
+import BinaryCodec
 import ClientProtocol
 import Determinism
 import RaftCore
 import RaftTypes
 import Replica
 import Testing
-import VirtualIP
 
 @Suite("Planned leader handover")
 struct LeaderHandoverTests {

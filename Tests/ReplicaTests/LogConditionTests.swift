@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHealth
 import Determinism
 import RaftCore
 import RaftTypes

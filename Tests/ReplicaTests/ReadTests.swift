@@ -105,7 +105,7 @@ struct ReadTests {
     #expect(replicas.reply(follower, fresh) == nil)
     replicas.heal()
     replicas.advance(.seconds(2))
-    #expect(replicas.reply(follower, stale)?.stamp.index ?? .zero >= acknowledged)
+    #expect(replicas.reply(follower, stale)?.header.index ?? .zero >= acknowledged)
     #expect(replicas.reply(follower, fresh)?.value == "1")
   }
 

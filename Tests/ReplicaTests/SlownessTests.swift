@@ -1,4 +1,6 @@
+import AddressOwnership
 import ClientProtocol
+import ClusterHealth
 import Determinism
 import KeyValueStore
 import PeerProtocol
@@ -6,7 +8,6 @@ import RaftCore
 import RaftTypes
 import TestTraits
 import Testing
-import VirtualIP
 
 @testable import Replica
 

@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import NetworkTypes
@@ -6,7 +7,6 @@ import RaftTypes
 import Replica
 import TestTraits
 import Testing
-import VirtualIP
 
 @Suite("No node can hold the VIP")
 struct VIPFailureTests {

@@ -1,3 +1,4 @@
+import AddressOwnership
 import Determinism
 import NetworkTypes
 import PeerProtocol
@@ -5,7 +6,6 @@ import RaftCore
 import RaftTypes
 import Replica
 import Testing
-import VirtualIP
 
 @Suite("Connections through the virtual IP")
 struct VIPFlowTests {

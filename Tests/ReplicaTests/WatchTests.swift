@@ -91,7 +91,7 @@ struct WatchTests {
     replicas.step(leader)
     let expired = replicas[leader].watchUpdates.values.compactMap { updates -> Revision? in
       guard case .reply(let reply)? = updates.first, case .progress = reply.body else { return nil }
-      return reply.stamp.revision
+      return reply.header.revision
     }
     #expect(!expired.isEmpty && expired.allSatisfy { $0 == before })
   }

@@ -46,7 +46,7 @@ final class InMemoryNode: ClientCallPort, HTTPNodeDelegate {
   func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     requestCount += 1
     let deliver = { (body: ClientReply.Body) in
-      receiver.deliver(ClientReply(stamp: self.header, body: body), tag: tag)
+      receiver.deliver(ClientReply(header: self.header, body: body), tag: tag)
     }
     switch outcome(requestCount - 1) {
     case .delivered: deliver(perform(call.request))

@@ -1,5 +1,6 @@
 import AdminSupport
 import ClientProtocol
+import ClusterHealth
 import RaftTypes
 import Testing
 

@@ -1,4 +1,5 @@
 import ClientProtocol
+import ClusterHealth
 import Glibc
 import RaftTypes
 import Testing

@@ -75,27 +75,22 @@ with_scratch() {
   [[ ! -L $programs ]] || rm "$programs"
   mkdir -p "$programs"
   (
-    export QUOIN_TESTABLE=1
+    export QUOIN_BUILD=testable
     # For --version. A new value recompiles kvnode and kvctl, so only the shipped builds have it.
     if [[ $build_variant =~ ^(release|optimized)$ && -z ${QUOIN_COMMIT:-} ]] &&
       commit=$(git -C "$root" describe --always --dirty=+ --exclude '*' 2>/dev/null); then
       export QUOIN_COMMIT=$commit
     fi
-    resolve "$1"
+    resolve
     "$@" {lock}>&-
   )
   exec {lock}>&-
 }
 
-# Fetches the dependencies that the function $1 needs, or checks out the versions that this checkout
-# has resolved.
+# Fetches the dependencies, or checks out the versions that this checkout has resolved.
 resolve() {
-  if [[ -e $scratch/checkouts/swift-nio-http2 ]]; then
+  [[ -e $scratch/checkouts/swift-nio-http2 ]] &&
     cmp --silent "$root/Package.resolved" "$scratch/last.resolved" && return
-  elif [[ $1 == link_programs ]] && ! grep -qs swift-nio-http2 "$root/Package.resolved"; then
-    export QUOIN_WITHOUT_TEST_PACKAGES=1
-    cmp --silent "$root/Package.resolved" "$scratch/last.resolved" && return
-  fi
   swift package --package-path "$root" --scratch-path "$scratch" resolve >&2
   cp "$root/Package.resolved" "$scratch/last.resolved"
 }
@@ -179,8 +174,10 @@ mark_built() {
 link_programs() {
   touch "$programs/.began"
   # tsan_runtime.c can only wrap the functions of a shared runtime.
-  if [[ $build_variant != tsan ]] && has_static_runtime; then local -x QUOIN_STATIC_RUNTIME=1; fi
-  QUOIN_EXECUTABLES=$* swift_build
+  if [[ $build_variant != tsan ]] && has_static_runtime; then
+    local -x QUOIN_BUILD="$QUOIN_BUILD static-runtime"
+  fi
+  QUOIN_TARGETS=$* swift_build
   copy_out "$@"
   mark_built "$programs/.began" "$@"
 }
@@ -217,7 +214,7 @@ build_everything() {
 }
 
 link_tests() {
-  QUOIN_TESTS=$* swift_build --product quoinPackageTests
+  QUOIN_TARGETS=$* swift_build --product quoinPackageTests
   copy_out quoinPackageTests.xctest
 }
 

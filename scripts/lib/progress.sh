@@ -51,7 +51,8 @@ show_progress() {
           Compiling\ *.swift) read -r _ line _ <<<"${BASH_REMATCH[1]}" && compiled[$line]=1 ;;
           Compiling\ *.[cS] | Compiling\ *.cc) files=$((files + 1)) ;;
         esac
-      elif [[ -n $pending ]]; then
+      # A build of some targets does not use every package.
+      elif [[ -n $pending && $pending != *"is not used by any target" ]]; then
         printf '%s%s\n' "$start" "$pending"
       fi
       pending=''

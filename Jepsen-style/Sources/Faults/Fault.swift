@@ -1,8 +1,8 @@
-public import Determinism
-public import RaftTypes
+package import Determinism
+package import RaftTypes
 
 /// The way a node crashes.
-public enum CrashKind: Hashable, Sendable {
+package enum CrashKind: Hashable, Sendable {
   /// Only the process dies (SIGKILL). The kernel keeps all writes, synced or not.
   case process
   /// The machine loses power. Each unsynced sector may be intact, missing or torn.
@@ -10,18 +10,18 @@ public enum CrashKind: Hashable, Sendable {
 }
 
 /// One direction of the network link between two nodes.
-public struct NetworkPath: Hashable, Sendable {
-  public let from: NodeID
-  public let to: NodeID
+package struct NetworkPath: Hashable, Sendable {
+  package let from: NodeID
+  package let to: NodeID
 
-  public init(from: NodeID, to: NodeID) {
+  package init(from: NodeID, to: NodeID) {
     self.from = from
     self.to = to
   }
 }
 
 /// The way a disk sector is corrupted.
-public enum SectorCorruption: Hashable, Sendable {
+package enum SectorCorruption: Hashable, Sendable {
   /// Some bits have flipped.
   case rot
   /// The sector holds data that was meant for another sector.
@@ -34,12 +34,12 @@ public enum SectorCorruption: Hashable, Sendable {
 
 /// A kind of membership change. The simulator chooses the affected node from the current
 /// membership.
-public enum MembershipChangeKind: CaseIterable, Hashable, Sendable {
+package enum MembershipChangeKind: CaseIterable, Hashable, Sendable {
   case addVoter, addLearner, promote, demote, remove, replace, move
 }
 
 /// An injected failure or disruptive operator action.
-public enum Fault: Hashable, Sendable {
+package enum Fault: Hashable, Sendable {
   /// The node crashes and restarts after `downFor`.
   case crash(NodeID, CrashKind, downFor: TimeSpan)
   /// The process is suspended as if by SIGSTOP. Its sockets stay open.

@@ -1,20 +1,20 @@
-public import Determinism
-public import RaftTypes
+package import Determinism
+package import RaftTypes
 
 /// Generates a random sequence of faults according to a `SwarmConfiguration`.
-public struct FaultGenerator: Sendable {
+package struct FaultGenerator: Sendable {
   private let swarm: SwarmConfiguration
   private let nodes: [NodeID]
   private var random: SeededRandom
 
-  public init(_ swarm: SwarmConfiguration, nodes: [NodeID], _ random: SeededRandom) {
+  package init(_ swarm: SwarmConfiguration, nodes: [NodeID], _ random: SeededRandom) {
     self.swarm = swarm
     self.nodes = nodes
     self.random = random
   }
 
   /// Returns the delay until the next fault, or nil if this seed injects none.
-  public mutating func pause() -> TimeSpan? {
+  package mutating func pause() -> TimeSpan? {
     guard let mean = swarm.faultEvery, swarm.weights.total > 0 else { return nil }
     return random.span(from: .zero, to: mean * 2)
   }
@@ -22,7 +22,7 @@ public struct FaultGenerator: Sendable {
   /// Returns the next fault, or several related faults to inject together.
   ///
   /// - Parameter leader: The current leader, if any, which is targeted more often.
-  public mutating func next(leader: NodeID?) -> (FaultClass, [Fault])? {
+  package mutating func next(leader: NodeID?) -> (FaultClass, [Fault])? {
     guard swarm.weights.total > 0,
       let fault = swarm.weights.fault(at: random.below(swarm.weights.total))
     else { return nil }

@@ -1,7 +1,7 @@
 internal import Determinism
 
 /// The relative frequency of each fault class. A weight of zero disables the class for this seed.
-public struct FaultWeights: Hashable, Sendable {
+package struct FaultWeights: Hashable, Sendable {
   private static let order = FaultClass.weighted + FaultClass.separatelyWeighted
   // The weight of each fault class, at the same index as the class in `order`.
   private var weights: [UInt64] = []
@@ -40,7 +40,7 @@ public struct FaultWeights: Hashable, Sendable {
   }
 
   /// Whether this seed may corrupt disk sectors.
-  public var hasDecay: Bool {
+  package var hasDecay: Bool {
     let kinds: [FaultClass] = [.bitRot, .misdirectedWrite, .staleBlock, .readError]
     return zip(Self.order, weights).contains { $1 > 0 && kinds.contains($0) }
   }
@@ -52,7 +52,7 @@ public struct FaultWeights: Hashable, Sendable {
   }
 
   /// Whether this seed may restore older copies of data directories.
-  public var hasOldCopies: Bool {
+  package var hasOldCopies: Bool {
     zip(Self.order, weights).contains { $0 == .oldCopy && $1 > 0 }
   }
 

@@ -1,8 +1,8 @@
 public import Determinism
-public import RaftTypes
+package import RaftTypes
 
 /// The topology of a network partition. Each can also be made one-way.
-public enum PartitionShape: CaseIterable, Sendable {
+package enum PartitionShape: CaseIterable, Sendable {
   /// One node is isolated.
   case one
   /// A minority is separated from the other nodes.
@@ -21,7 +21,7 @@ public enum PartitionShape: CaseIterable, Sendable {
   case deaf
 
   /// Returns the network paths that this partition blocks.
-  public func paths(
+  package func paths(
     among nodes: [NodeID], leader: NodeID?, _ random: inout SeededRandom
   ) -> [NetworkPath] {
     let shuffled = nodes.shuffled(&random)
@@ -59,7 +59,7 @@ public enum PartitionShape: CaseIterable, Sendable {
   /// Turns a two-way partition into a one-way partition, by keeping only one blocked direction for
   /// each pair of nodes. It randomly picks one of three variants: block traffic from the first node
   /// in `cut`, block traffic to that node, or choose a direction separately for each pair.
-  public static func halved(_ cut: [NetworkPath], _ random: inout SeededRandom) -> [NetworkPath] {
+  package static func halved(_ cut: [NetworkPath], _ random: inout SeededRandom) -> [NetworkPath] {
     guard let first = cut.first?.from else { return [] }
     let mode = random.below(3)
     var kept: [NetworkPath] = []

@@ -1,4 +1,4 @@
-public import Determinism
+package import Determinism
 
 /// The randomized parameters of one simulation run (swarm testing), derived from its seed. The
 /// ranges follow the fault model:
@@ -28,96 +28,96 @@ public import Determinism
 /// - Hosts: interference with rules, interfaces, sysctls, daemons and units, for up to 10 s.
 /// - Users: none, or several with constantly changing permissions.
 /// - Clients: 4-16, with retries, timeouts, unknown outcomes and sessions.
-public struct SwarmConfiguration: Hashable, Sendable {
-  public var nodes: Int
+package struct SwarmConfiguration: Hashable, Sendable {
+  package var nodes: Int
   /// The number of extra machines with empty disks, available to join the cluster.
-  public var spares: Int
+  package var spares: Int
   /// The heartbeat interval. The next two properties are the minimum and maximum election timeout.
-  public var heartbeat: TimeSpan
-  public var minElectionTimeout: TimeSpan
-  public var maxElectionTimeout: TimeSpan
+  package var heartbeat: TimeSpan
+  package var minElectionTimeout: TimeSpan
+  package var maxElectionTimeout: TimeSpan
 
   // The minimum and mean one-way network delay.
-  public var minDelay: TimeSpan
-  public var delayMean: TimeSpan
+  package var minDelay: TimeSpan
+  package var delayMean: TimeSpan
   /// The number of Raft messages lost per thousand. Client requests forwarded between nodes are not
   /// dropped individually: they travel over streams, where loss appears as a broken connection.
-  public var lossPerMille: UInt64
-  public var copyPerMille: UInt64
-  public var reorders: Bool
+  package var lossPerMille: UInt64
+  package var copyPerMille: UInt64
+  package var reorders: Bool
   /// The maximum delay before reconnecting.
-  public var maxRedialDelay: TimeSpan
+  package var maxRedialDelay: TimeSpan
 
   // The mean duration of a disk sync.
-  public var syncMean: TimeSpan
+  package var syncMean: TimeSpan
   /// For each machine, the factor by which snapshot reads and writes are slower than log I/O.
-  public var snapshotFactors: [UInt64]
-  public var segmentBytes: Int
-  public var reserveBytes: Int
+  package var snapshotFactors: [UInt64]
+  package var segmentBytes: Int
+  package var reserveBytes: Int
   /// The percentage of unsynced writes that a power loss drops or tears.
-  public var tearPercent: UInt64
+  package var tearPercent: UInt64
   /// Whether a torn sector may hold both old and new bytes.
-  public var tearsSectors: Bool
+  package var tearsSectors: Bool
   /// Sectors per thousand that one corruption fault damages.
-  public var decayPerMille: UInt64
+  package var decayPerMille: UInt64
   /// The percentage of restarts that begin with an empty disk.
-  public var reformatPercent: UInt64
+  package var reformatPercent: UInt64
 
   /// The duration of one event-loop iteration. Inputs that arrive meanwhile are batched into the
   /// next.
-  public var turnEvery: TimeSpan
+  package var turnEvery: TimeSpan
 
   // Per-node Raft size limits, set low enough that a short simulation run reaches them.
-  public var appendBytes: Int
-  public var appendsInFlight: Int
-  public var tailBytes: Int
-  public var markEntries: UInt64
-  public var chunkBytes: Int
+  package var appendBytes: Int
+  package var appendsInFlight: Int
+  package var tailBytes: Int
+  package var markEntries: UInt64
+  package var chunkBytes: Int
 
   /// Whether the virtual IP is on a network interface and managed by the vipguard helper. If false,
   /// it is a loopback socket.
-  public var hasGuards: Bool
+  package var hasGuards: Bool
 
   /// Parts per million by which boot clocks may run fast or slow.
-  public var maxDrift: UInt64
+  package var maxDrift: UInt64
 
   /// Which nodes offer lease reads.
-  public var leaseReads: LeaseReadMode
+  package var leaseReads: LeaseReadMode
 
   // The number of simulated clients.
-  public var clients: Int
-  public var operationsPerSecond: UInt64
-  public var keys: UInt64
-  public var clientTimeout: TimeSpan
-  public var sessionsPerMille: UInt64
+  package var clients: Int
+  package var operationsPerSecond: UInt64
+  package var keys: UInt64
+  package var clientTimeout: TimeSpan
+  package var sessionsPerMille: UInt64
 
   /// The duration of the simulation phase in which faults are injected.
-  public var safety: TimeSpan
+  package var safety: TimeSpan
   /// The mean interval between faults, or nil if none are injected.
-  public var faultEvery: TimeSpan?
+  package var faultEvery: TimeSpan?
   /// The classes of faults this seed uses, with their weights.
-  public var weights: FaultWeights
+  package var weights: FaultWeights
   /// Whether to run the stable-leader phase after fault injection ends. That phase heals all nodes,
   /// waits for them to converge, and then disables elections. The leader must then bring all
   /// followers up to date after further writes.
-  public var keepsLeader: Bool
+  package var keepsLeader: Bool
   /// The number of keys that large requests cover, or 0 for no large requests.
-  public var manyKeys: UInt64
+  package var manyKeys: UInt64
   /// The number of watch clients.
-  public var watchers: Int
+  package var watchers: Int
   /// The feature level (cluster-wide behavior version) at which the cluster starts, and whether it
   /// is raised during the simulation.
-  public var levels: FeatureLevelScenario
+  package var levels: FeatureLevelScenario
   /// The number of service addresses (additional floating IPs). They require the vipguard helper.
-  public var services: Int
+  package var services: Int
   /// Whether authentication is enabled, with permissions that change throughout the run.
-  public var hasUsers: Bool
+  package var hasUsers: Bool
   /// Whether the first service address has an address group and a systemd unit, and the second has
   /// a hook command. Two of the others are then load balancers.
-  public var hasServiceOptions = false
+  package var hasServiceOptions = false
   /// The index of the witness node, or nil if there is none. A witness votes, but never holds a
   /// floating IP, and transfers leadership to another node if it is elected.
-  public var witness: Int?
+  package var witness: Int?
   /// The mean interval between interferences with the hosts, or nil if there are none.
   package var hostFaultEvery: TimeSpan?
   /// Whether the run ends with the slow checks of hosts at rest and of a reported standby.
@@ -133,7 +133,7 @@ public struct SwarmConfiguration: Hashable, Sendable {
   package private(set) var deletesFiles = false
   package private(set) var makesBackups = false
 
-  public init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
+  package init(_ profile: FaultProfile, nodes: Int, _ random: inout SeededRandom) {
     self.nodes = nodes
     spares = profile.hasMembershipChanges ? [0, 1, 2].pick(&random) : 0
     let (interval, minTimeout, maxTimeout) =
@@ -231,12 +231,12 @@ public struct SwarmConfiguration: Hashable, Sendable {
 
 /// Which simulated nodes serve lease reads. With `some`, each node enables them at random whenever
 /// its process starts.
-public enum LeaseReadMode: Hashable, Sendable {
+package enum LeaseReadMode: Hashable, Sendable {
   case none, all, some
 }
 
 /// The feature level that a simulated cluster starts at, and whether it is upgraded.
-public enum FeatureLevelScenario: Hashable, Sendable {
+package enum FeatureLevelScenario: Hashable, Sendable {
   /// The cluster starts at the newest feature level.
   case newest
   /// The cluster stays at the previous release's level, as it does until an operator raises it.

@@ -1,17 +1,17 @@
 import Foundation
 
 /// All mutants of a working tree, sorted by name and numbered from 1.
-public struct MutantCatalog: Sendable {
-  public let mutants: [Mutant]
+package struct MutantCatalog: Sendable {
+  package let mutants: [Mutant]
   /// The folder that holds Package.swift.
   let root: String
 
   /// The directory of the mutant files, relative to the package root.
-  public static let directory = "Jepsen-style/Mutants"
+  package static let directory = "Jepsen-style/Mutants"
   static let fileExtension = ".mutant"
 
   /// Reads every mutant below `root`.
-  public init(root: String) throws(MutantError) {
+  package init(root: String) throws(MutantError) {
     self.root = root
     let directory = "\(root)/\(Self.directory)"
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: directory) else {
@@ -30,7 +30,7 @@ public struct MutantCatalog: Sendable {
   /// longer matches the source.
   /// - Parameter tested: If true, inserts the mutants that a named test must detect. If false,
   ///   inserts those that the simulator must detect.
-  public func instrumentedSources(tested: Bool) throws(MutantError) -> [(
+  package func instrumentedSources(tested: Bool) throws(MutantError) -> [(
     path: String, text: String
   )] {
     let numbered = mutants.enumerated().map { (number: $0 + 1, mutant: $1) }

@@ -1,5 +1,5 @@
 /// An error in loading, applying or building mutants.
-public enum MutantError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum MutantError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The path does not exist or cannot be read as text.
   case unreadable(path: String)
   /// A mutant file does not follow the format in Mutants/README.md.
@@ -15,7 +15,7 @@ public enum MutantError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The mutated package fails to build, or fails its tests with no mutant enabled.
   case build(log: String)
 
-  public var description: String {
+  package var description: String {
     switch self {
     case .unreadable(let path): "\(path) cannot be read"
     case .malformed(let mutant, let line, let reason): "\(mutant), line \(line): \(reason)"

@@ -2,7 +2,7 @@ import Foundation
 
 /// Runs the unit test that is expected to detect a mutant, using a test bundle with the mutants
 /// compiled in.
-public struct MutantTestRunner {
+package struct MutantTestRunner {
   /// The processor time after which a test counts as hung. A hang kills the mutant, so a limit on
   /// elapsed time would let a busy machine hide survivors.
   var processorSecondsLimit = 120
@@ -16,11 +16,11 @@ public struct MutantTestRunner {
   /// The exit statuses of env(1), timeout(1) and prlimit(1) when they cannot start their command.
   private static let notStarted: ClosedRange<Int32> = 125...127
 
-  public init(bundle: String) { self.bundle = bundle }
+  package init(bundle: String) { self.bundle = bundle }
 
   /// Runs the mutant's test with the mutant enabled.
   /// - Parameter number: The value of the `MUTANT` environment variable that enables the mutant.
-  public func run(_ mutant: Mutant, number: Int) throws(MutantError) -> MutationTestResult {
+  package func run(_ mutant: Mutant, number: Int) throws(MutantError) -> MutationTestResult {
     let test = mutant.test ?? ""
     // Enable slow tests: a skipped test counts as passed, so the mutant would appear to survive.
     let status = try MutatedPackage.run(

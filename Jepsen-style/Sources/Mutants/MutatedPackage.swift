@@ -2,7 +2,7 @@ import Foundation
 
 /// A copy of the package with mutants compiled in but disabled. The `MUTANT` environment variable
 /// enables one, by number, at process start.
-public struct MutatedPackage: Sendable {
+package struct MutatedPackage: Sendable {
   static let switchModule = "MutantSwitch"
   /// The name of the executable that runs simulation seeds.
   static let worker = "SimulationWorker"
@@ -14,19 +14,19 @@ public struct MutatedPackage: Sendable {
   private let directory: String
 
   /// - Parameter directory: Where to put the copy. Files from an earlier copy are reused.
-  public init(_ catalog: MutantCatalog, in directory: String) {
+  package init(_ catalog: MutantCatalog, in directory: String) {
     self.catalog = catalog
     self.directory = directory
   }
 
   /// Builds the simulator with the mutants compiled in.
   /// - Returns: The path of the executable.
-  public func buildSimulator() throws(MutantError) -> String {
+  package func buildSimulator() throws(MutantError) -> String {
     try copy(["Sources", "Jepsen-style/Sources"], tested: false)
     // The shipped build has no exclusivity checks either. The worker has one thread, so its
     // reference counts need not be atomic.
     try build([
-      "QUOIN_EXECUTABLES=\(Self.worker)", "swift", "build", "-c", "release", "-debug-info-format",
+      "QUOIN_TARGETS=\(Self.worker)", "swift", "build", "-c", "release", "-debug-info-format",
       "none", "-Xswiftc", "-enforce-exclusivity=unchecked", "-Xswiftc", "-assume-single-threaded",
       "--product", Self.worker, "--package-path", directory,
     ])
@@ -36,14 +36,14 @@ public struct MutatedPackage: Sendable {
   /// Builds the tests that are expected to detect mutants, and checks that they pass with no mutant
   /// enabled.
   /// - Returns: The path of the test bundle.
-  public func buildTests() throws(MutantError) -> String {
+  package func buildTests() throws(MutantError) -> String {
     try copy(
       ["Sources", "Tests", "Jepsen-style/Sources", "Jepsen-style/Tests", "scripts"], tested: true)
     let tests = Set(catalog.mutants.compactMap(\.test)).sorted()
     let targets = Set(tests.map { $0.prefix { $0 != "." } }).sorted().joined(separator: " ")
     // A test bundle cannot have the static runtime that scripts/faultlab selects for the simulator.
     try build([
-      "--unset=QUOIN_STATIC_RUNTIME",
+      "--unset=QUOIN_BUILD",
       "QUOIN_SLOW_TESTS=1", "bash", "\(directory)/scripts/test", "--only", targets,
       tests.map(MutantTestRunner.filter).joined(separator: "|"),
     ])
@@ -122,13 +122,13 @@ public struct MutatedPackage: Sendable {
     import Glibc
 
     /// The number of the mutant that this process is; 0: none.
-    public let activeMutant: Int = getenv("\(variable)").flatMap { Int(String(cString: $0)) } ?? 0
+    package let activeMutant: Int = getenv("\(variable)").flatMap { Int(String(cString: $0)) } ?? 0
 
     """
 
   /// Returns code that is appended to the copied Package.swift to add the module that selects the
   /// active mutant. For the simulator build, the code also drops external dependencies. They are
-  /// unused there, because QUOIN_EXECUTABLES keeps only the targets that `SimulationWorker` needs.
+  /// unused there, because QUOIN_TARGETS keeps only the targets that `SimulationWorker` needs.
   private static func manifestSuffix(_ modules: [String], tested: Bool) -> String {
     """
 

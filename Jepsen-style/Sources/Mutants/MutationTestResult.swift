@@ -1,7 +1,7 @@
 /// The result of testing one mutant in a separate process.
-public struct MutationTestResult: Sendable {
+package struct MutationTestResult: Sendable {
   /// Whether and how the mutant was killed.
-  public enum Outcome: Hashable, Sendable {
+  package enum Outcome: Hashable, Sendable {
     /// A check failed with this message.
     case detected(String)
     /// The run timed out.
@@ -9,15 +9,15 @@ public struct MutationTestResult: Sendable {
     /// No check failed.
     case survived
 
-    public var isKill: Bool { self != .survived }
+    package var isKill: Bool { self != .survived }
   }
 
-  public let name: String
-  public let outcome: Outcome
+  package let name: String
+  package let outcome: Outcome
   /// The number of seeds run, including the one that failed.
-  public let seeds: Int
+  package let seeds: Int
   /// The command that reproduces the last run.
-  public let replay: String
+  package let replay: String
 
   package init(name: String, outcome: Outcome, seeds: Int, replay: String) {
     self.name = name

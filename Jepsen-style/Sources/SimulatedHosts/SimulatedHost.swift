@@ -1,11 +1,11 @@
 package import AddressHosting
+package import AddressOwnership
 package import ClientProtocol
 internal import Determinism
 internal import GuardCore
 package import GuardProtocol
 package import NetworkTypes
 internal import UnitSupervision
-package import VirtualIP
 
 /// One machine, which runs the production logic of address hosting, vipguard and unit supervision
 /// against models of the kernel and systemd. The replica is its caller.

@@ -1,4 +1,4 @@
-public import ArgumentParser
+internal import ArgumentParser
 import SmallWorlds
 
 /// `faultlab explore`: exhaustively checks the network graphs and event orders of small clusters.

@@ -1,4 +1,4 @@
-public import BinaryCodec
+package import BinaryCodec
 internal import RaftTypes
 
 extension ClientCall: BinaryCoded {
@@ -20,7 +20,7 @@ extension ClientCall: BinaryCoded {
     static let serviceAddresses: UInt8 = 32
   }
 
-  public var encodedSize: Int {
+  package var encodedSize: Int {
     let callerSize = caller.map { 1 + $0.encodedSize } ?? 0
     return callerSize + requestSize
   }
@@ -38,7 +38,7 @@ extension ClientCall: BinaryCoded {
     }
   }
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     writer.write(timeoutMilliseconds)
     writer.write(optional: minIndex) { $0.write($1.number) }
     if let caller {
@@ -82,7 +82,7 @@ extension ClientCall: BinaryCoded {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+  package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let timeout = try reader.readUInt32()
     let minIndex = try reader.readBool() ? LogIndex(try reader.readUInt64()) : nil
     var code = try reader.readUInt8()

@@ -1,21 +1,22 @@
 extension ClientError {
   /// A more specific classification than `ClientError.code`, for errors that callers handle
-  /// specially.
-  package enum Cause: Hashable, Sendable {
+  /// specially. The raw value is the name used in JSON.
+  package enum Cause: String, CaseIterable, Sendable {
     /// A plaintext request reached a TLS port.
-    case tlsRequired
+    case tlsRequired = "tls_required"
     /// One side's certificate is missing, unreadable or rejected, or the server does not use TLS.
-    case tlsRejected
+    case tlsRejected = "tls_rejected"
     /// Any other TLS failure.
-    case tlsProtocol
+    case tlsProtocol = "tls_protocol"
+    /// The request has no credentials, and the cluster requires some.
+    case credentialsMissing = "credentials_missing"
     /// The node responded, but could not check the credentials with the cluster.
-    case credentialsUnverified
+    case credentialsUnverified = "credentials_unverified"
     /// The server has no such HTTP route. This distinguishes the error from a 404 for a missing key
     /// or other resource.
-    case unknownRoute
-    /// The server rejected the `Idempotency-Key` header, so the write might succeed if resent
-    /// without it.
-    case idempotencyKey
+    case unknownRoute = "unknown_route"
+    /// The table of idempotency keys is full, so the write might succeed without its key.
+    case idempotencyKey = "idempotency_key"
     /// A disaster recovery created a new generation of the cluster (a recovery epoch), and the node
     /// still belongs to the old generation.
     case superseded
@@ -23,18 +24,14 @@ extension ClientError {
 }
 
 extension ClientError.Cause {
-  /// Derives the cause from the message text of an error received from a node. Only decoders call
-  /// this.
-  ///
-  /// Neither the JSON errors of released servers nor the peer wire format have a field for the
-  /// cause, so servers must not change the phrases matched here.
-  package init?(decoding message: String, code: ClientError.Code) {
+  /// The cause of an error from a server of 0.4.0, whose JSON has no field for it.
+  package init?(releasedMessage message: String, code: ClientError.Code) {
     switch code {
     case .stopping where message.contains(StatusPhrase.superseded): self = .superseded
     case .badRequest where message.contains("speaks TLS"): self = .tlsRequired
-    case .badRequest where message.contains("Idempotency-Key"),
-      .overloaded where message.contains("Idempotency-Key"):
-      self = .idempotencyKey
+    case .overloaded where message.contains("Idempotency-Key"): self = .idempotencyKey
+    case .unauthenticated where message.hasPrefix("authentication is required"):
+      self = .credentialsMissing
     case .notFound where message.contains("no such path"): self = .unknownRoute
     case _ where message.hasPrefix("cannot verify the credentials"): self = .credentialsUnverified
     case _ where message.hasPrefix("this node requires a client certificate"): self = .tlsRejected

@@ -25,16 +25,14 @@ extension ClientError: BinaryCoded {
       leader = LeaderHint(
         id: NodeID(try reader.readUInt64()), client: try reader.readText(limit: Limits.text))
     }
-    self.init(
-      code, message, outcome: outcome, retryable: retryable, leader: leader,
-      cause: Cause(decoding: message, code: code))
+    self.init(code, message, outcome: outcome, retryable: retryable, leader: leader)
   }
 }
 
 extension ClientError.Code: ByteCodedEnum {
-  static let codeName = "error code"
+  package static let codeName = "error code"
 
-  var code: UInt8 {
+  package var code: UInt8 {
     switch self {
     case .notLeader: 1
     case .noQuorum: 2
@@ -73,9 +71,9 @@ extension ClientError.Code: ByteCodedEnum {
 }
 
 extension ClientError.Outcome: ByteCodedEnum {
-  static let codeName = "error outcome"
+  package static let codeName = "error outcome"
 
-  var code: UInt8 {
+  package var code: UInt8 {
     switch self {
     case .notApplied: 1
     case .applied: 2

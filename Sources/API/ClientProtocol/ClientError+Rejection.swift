@@ -66,8 +66,13 @@ extension ClientError {
             + "every node runs the new version"
         )
       }
+    let cause: Cause? =
+      if case .tooManyOperations = rejection { .idempotencyKey } else {
+        rejection == .notSignedIn ? .credentialsMissing : nil
+      }
     self.init(
-      code, message, outcome: Self.outcome(of: rejection), retryable: rejection.isTemporary)
+      code, message, outcome: Self.outcome(of: rejection), retryable: rejection.isTemporary,
+      cause: cause)
   }
 
   /// Returns whether the write in a rejected request is known to have been applied.
@@ -106,8 +111,8 @@ extension ClientError {
 
   private static let serviceConflict =
     "a grouped address, a source address or a systemd unit can belong to only one service "
-    + "address. The unit cannot be changed, nor the group and stop timeout below feature level 5; "
-    + "remove the service address (`kvctl address rm`) and add it again"
+    + "address. The unit cannot be changed: remove the service address (`kvctl address rm`) and add "
+    + "it again"
 
   private static let serviceOutdated =
     "the service address was changed concurrently, or one of its addresses is still being "

@@ -74,8 +74,8 @@ public struct ClientError: Error, Hashable, Sendable {
     causeStorage.cause = cause
   }
 
-  /// A more specific classification than `code`. It is not sent over the wire. Code that wraps this
-  /// error in a new one must copy the cause.
+  /// A more specific classification than `code`. Clients get it, but other nodes do not. Code that
+  /// wraps this error in a new one must copy the cause.
   package var cause: Cause? { causeStorage.cause }
 
   /// Keeps the cause out of equality and hashing, which depend only on the public properties.
@@ -107,8 +107,8 @@ public struct ClientError: Error, Hashable, Sendable {
     outcome: .notApplied, retryable: true)
 
   /// Returns a non-retryable error for invalid input.
-  package static func badRequest(_ message: String) -> ClientError {
-    ClientError(.badRequest, message, outcome: .notApplied, retryable: false)
+  package static func badRequest(_ message: String, cause: Cause? = nil) -> ClientError {
+    ClientError(.badRequest, message, outcome: .notApplied, retryable: false, cause: cause)
   }
 }
 

@@ -1,4 +1,4 @@
-public import BinaryCodec
+package import BinaryCodec
 internal import RaftTypes
 
 extension ClientReply: BinaryCoded {
@@ -18,7 +18,7 @@ extension ClientReply: BinaryCoded {
     static let serviceAddresses: UInt8 = 32
   }
 
-  public var encodedSize: Int {
+  package var encodedSize: Int {
     switch body {
     case .written(let result): 33 + result.encodedSize
     case .range(let result): 33 + result.encodedSize
@@ -32,11 +32,11 @@ extension ClientReply: BinaryCoded {
     }
   }
 
-  public func write(to writer: inout ByteWriter) {
-    writer.write(stamp.node.number)
-    writer.write(stamp.term.number)
-    writer.write(stamp.index.number)
-    writer.write(stamp.revision.number)
+  package func write(to writer: inout ByteWriter) {
+    writer.write(header.node.number)
+    writer.write(header.term.number)
+    writer.write(header.index.number)
+    writer.write(header.revision.number)
     switch body {
     case .written(let result):
       writer.write(WireTag.written)
@@ -82,11 +82,11 @@ extension ClientReply: BinaryCoded {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+  package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let header = ReplyHeader(
       node: NodeID(try reader.readUInt64()), term: Term(try reader.readUInt64()),
       index: LogIndex(try reader.readUInt64()), revision: Revision(try reader.readUInt64()))
-    self.init(stamp: header, body: try Self.readBody(from: &reader))
+    self.init(header: header, body: try Self.readBody(from: &reader))
   }
 
   private static func readBody(from reader: inout ByteReader) throws(BinaryDecodingError) -> Body {

@@ -1,5 +1,5 @@
-public import BinaryCodec
-public import RaftTypes
+package import BinaryCodec
+package import RaftTypes
 
 /// How fresh a read must be.
 public enum Consistency: UInt8, Hashable, Sendable {
@@ -13,7 +13,7 @@ public enum Consistency: UInt8, Hashable, Sendable {
 }
 
 /// A parsed and size-checked client request, independent of the wire protocol.
-public enum ClientRequest: Hashable, Sendable {
+package enum ClientRequest: Hashable, Sendable {
   /// A write, as an encoded `Command`. The node that parses the request encodes it, so that
   /// forwarding and logging need not encode it again.
   case write(Bytes)
@@ -44,15 +44,15 @@ public enum ClientRequest: Hashable, Sendable {
 }
 
 /// A client request with its timeout, caller and minimum applied index.
-public struct ClientCall: Hashable, Sendable {
-  public var request: ClientRequest
+package struct ClientCall: Hashable, Sendable {
+  package var request: ClientRequest
   /// The minimum applied index of the state that serves the request (`X-Min-Index`).
-  public var minIndex: LogIndex?
+  package var minIndex: LogIndex?
   /// How long the client waits for a reply. After that the call fails with a `timeout` error, whose
   /// outcome is unknown if the write was already proposed.
-  public var timeoutMilliseconds: UInt32
+  package var timeoutMilliseconds: UInt32
   /// The authenticated user, or nil if anonymous. Preserved when the call is forwarded.
-  public var caller: Caller?
+  package var caller: Caller?
   /// Whether a watch stays open while there is no leader. Not encoded, because watches are never
   /// forwarded.
   package var waitsForLeader = false
@@ -67,7 +67,7 @@ public struct ClientCall: Hashable, Sendable {
   /// Not encoded, because the node that the client is connected to keeps the order.
   package var pipeline: UInt64?
 
-  public init(
+  package init(
     _ request: ClientRequest, minIndex: LogIndex? = nil, timeoutMilliseconds: UInt32,
     caller: Caller? = nil
   ) {
@@ -79,17 +79,17 @@ public struct ClientCall: Hashable, Sendable {
 }
 
 /// The reply to a `ClientCall`.
-public struct ClientReply: Hashable, Sendable {
-  public let stamp: ReplyHeader
-  public let body: Body
+package struct ClientReply: Hashable, Sendable {
+  package let header: ReplyHeader
+  package let body: Body
 
-  public init(stamp: ReplyHeader, body: Body) {
-    self.stamp = stamp
+  package init(header: ReplyHeader, body: Body) {
+    self.header = header
     self.body = body
   }
 
   /// The payload of a reply, which depends on the kind of request.
-  public enum Body: Hashable, Sendable {
+  package enum Body: Hashable, Sendable {
     case written(CommandResult)
     case range(RangeResult)
     case transferred(to: NodeID)
@@ -110,14 +110,14 @@ public struct ClientReply: Hashable, Sendable {
 }
 
 /// The responding node's term, applied index and revision, sent as `X-…` headers with every reply.
-public struct ReplyHeader: Hashable, Sendable {
-  public let node: NodeID
-  public let term: Term
+package struct ReplyHeader: Hashable, Sendable {
+  package let node: NodeID
+  package let term: Term
   /// The applied index. A client that passes it back as `minIndex` gets monotonic reads.
-  public let index: LogIndex
-  public let revision: Revision
+  package let index: LogIndex
+  package let revision: Revision
 
-  public init(node: NodeID, term: Term, index: LogIndex, revision: Revision) {
+  package init(node: NodeID, term: Term, index: LogIndex, revision: Revision) {
     self.node = node
     self.term = term
     self.index = index

@@ -88,9 +88,9 @@ extension NodeStatus: BinaryCoded {
 }
 
 extension NodeStatus.Role: ByteCodedEnum {
-  static let codeName = "role"
+  package static let codeName = "role"
 
-  var code: UInt8 {
+  package var code: UInt8 {
     switch self {
     case .follower: 1
     case .preCandidate: 2
@@ -103,9 +103,9 @@ extension NodeStatus.Role: ByteCodedEnum {
 }
 
 extension MemberStatus: ByteCodedEnum {
-  static let codeName = "standing"
+  package static let codeName = "standing"
 
-  var code: UInt8 {
+  package var code: UInt8 {
     switch self {
     case .voter: 1
     case .learner: 2

@@ -58,7 +58,7 @@ public struct Command: Hashable, Sendable {
     case session(SessionOperation)
     case lease(LeaseOperation)
     /// Puts a key with a new, dedicated lease of `timeToLive` milliseconds that is not renewed.
-    /// From feature level 4, the put's `lease` is the ID for the new lease.
+    /// The put's `lease` is the ID for the new lease.
     case putFor(Put, timeToLive: UInt64)
     case add(Increment)
     /// Releases a lock by revoking the given holder's lease.
@@ -101,7 +101,6 @@ public struct Put: Hashable, Sendable {
   /// Whether to return the previous key-value pair.
   public var wantsPrevious: Bool
   /// For an imported key, the create revision and version to store instead of newly assigned ones.
-  /// Requires feature level 4.
   package var origin: ImportedKeyMetadata?
 
   public init(key: Bytes, value: Bytes, lease: LeaseID? = nil, wantsPrevious: Bool = false) {

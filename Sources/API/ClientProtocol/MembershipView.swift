@@ -1,23 +1,23 @@
-public import BinaryCodec
-public import Determinism
-public import RaftTypes
+package import BinaryCodec
+package import Determinism
+package import RaftTypes
 
 /// The current cluster configuration and each member's replication progress.
-public struct MembershipView: Hashable, Sendable {
-  public let membership: Membership
+package struct MembershipView: Hashable, Sendable {
+  package let membership: Membership
   /// The log index of the configuration entry.
-  public let index: LogIndex
+  package let index: LogIndex
   /// Whether the configuration entry is committed.
-  public let isCommitted: Bool
+  package let isCommitted: Bool
   /// The current leader. If nil, no leader is known, and the view comes from the responding node's
   /// own, possibly stale, state.
-  public let leader: NodeID?
+  package let leader: NodeID?
   /// The responding node's last log index.
-  public let last: LogIndex
+  package let last: LogIndex
   /// The match index of each member. Empty if there is no leader.
-  public let matches: SortedMap<NodeID, LogIndex>
+  package let matches: SortedMap<NodeID, LogIndex>
 
-  public init(
+  package init(
     membership: Membership, index: LogIndex, isCommitted: Bool, leader: NodeID?, last: LogIndex,
     matches: SortedMap<NodeID, LogIndex>
   ) {
@@ -31,11 +31,11 @@ public struct MembershipView: Hashable, Sendable {
 }
 
 extension MembershipView: BinaryCoded {
-  public var encodedSize: Int {
+  package var encodedSize: Int {
     membership.members.values.reduce(64) { $0 + $1.encodedSize + 32 }
   }
 
-  public func write(to writer: inout ByteWriter) {
+  package func write(to writer: inout ByteWriter) {
     MembershipFormat.write(membership, to: &writer)
     writer.write(index.number)
     writer.write(isCommitted)
@@ -48,7 +48,7 @@ extension MembershipView: BinaryCoded {
     }
   }
 
-  public init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+  package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     membership = try MembershipFormat.readMembership(from: &reader)
     index = LogIndex(try reader.readUInt64())
     isCommitted = try reader.readBool()

@@ -10,7 +10,7 @@ package struct NodeInfoField: Sendable {
   package let name: StaticString
   package let kind: Kind
   /// The field's key in `node.yaml`, if voters must agree on it.
-  private(set) var setting: String?
+  package private(set) var setting: String?
   /// Returns the value as text, or nil to omit it.
   package let read: @Sendable (NodeProcessInfo) -> String?
   /// Parses the result of `read`. An invalid value counts as unreported.

@@ -63,8 +63,7 @@ extension ClientError {
   /// newer generation (recovery epoch).
   ///
   /// The error is retryable, because another of the client's endpoints may belong to the newer
-  /// generation. It reuses the code `stopping`, so that older releases can decode it in the reply
-  /// to a forwarded request.
+  /// generation.
   package static func superseded(_ node: NodeID, warning: String) -> ClientError {
     ClientError(
       .stopping, "node \(node.number) \(warning)", outcome: .notApplied, retryable: true,

@@ -1,8 +1,8 @@
-public import BinaryCodec
+package import BinaryCodec
 public import RaftTypes
 
 /// A read-only query other than a key range.
-public enum StateQuery: Hashable, Sendable {
+package enum StateQuery: Hashable, Sendable {
   /// A lease's remaining TTL and one page of its keys, starting after `keysAfter`.
   case lease(LeaseID, keysAfter: Bytes = [])
   /// Lists the leases whose ID is greater than `after`, in ascending order.

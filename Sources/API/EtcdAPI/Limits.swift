@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import Determinism
+internal import HTTP2Transport
 internal import NIOCore
 
 /// Size, memory and time limits of the etcd API. They match etcd's where it has an equivalent.
@@ -103,9 +104,6 @@ enum Limits {
   static let watchRequestsUntilPause = 64
   /// Maximum queued requests per watch stream, for input that cannot pause, such as a JSON body.
   static let queuedWatchRequests = 100_000
-  /// Maximum concurrent streams per connection. Kubernetes uses hundreds, and a proxy in front of
-  /// it thousands.
-  static let streams = 10_000
   /// The JSON gateway rejects new requests while at least this many calls are waiting for a reply
   /// from the node.
   static let inFlight = 5000
@@ -134,7 +132,7 @@ enum Limits {
   /// Maximum total size of the requests that are incomplete or wait to run, across all clients.
   static let partialRequestBytes = 128 << 20
   /// The least that a node with little memory allows instead: a connection's window and a message.
-  static let minPartialRequestBytes = connectionWindow + 2 * messageBytes
+  static let minPartialRequestBytes = HTTP2Limits.connectionWindow + 2 * messageBytes
   /// The same for the other budgets: two pages of events.
   static let minBudgetBytes = 2 * eventPageBytes
   /// Maximum message size of a method that needs no credentials, such as a login.
@@ -143,34 +141,9 @@ enum Limits {
   static let guaranteedStreams = 4
   /// A drain waits for the first message of a renewal stream that is younger than this.
   static let firstRenewal = TimeAmount.seconds(1)
-  /// The HTTP/2 flow-control window sizes, per stream and per connection. Each must hold a complete
-  /// request message.
-  static let streamWindow = 4 << 20
-  static let connectionWindow = 16 << 20
-  /// The refill rate of the token bucket that limits a client's HTTP/2 pings. The bucket holds up
-  /// to `pingBurst` tokens. Each call and each response also adds a token, because grpc-go pings
-  /// after nearly every message to estimate bandwidth.
-  static let pingsPerSecond = 100
-  static let pingBurst = 2 * streams
-  /// Maximum number of buffered outbound HTTP/2 frames that are exempt from flow control, such as
-  /// headers.
-  static let controlFrames = 10 * streams
-  /// The size and refill rate of the token bucket that limits a connection's stream resets. A
-  /// client may cancel all of its calls ten times in a row.
-  static let resets = 10 * streams
-  static let resetsPerSecond = resets / 30
-  /// Maximum size of a request's decoded headers, as for HTTP/1.
-  static let headerListBytes = 48 << 10
-  /// Maximum CONTINUATION frames per header block. The largest valid block needs three.
-  static let continuationFrames = 5
-  /// Maximum consecutive DATA frames that neither carry data nor end a stream.
-  static let emptyFrames = 16
   /// `grpc-message` is cut to this length. When escaped, it still fits into one frame and into the
   /// 8 KiB of metadata that clients accept.
   static let statusMessageBytes = 2 << 10
-  /// A connection's write ends with the frame that reaches this size, so its buffer stays within
-  /// 256 KiB.
-  static let writeBytes = 236 << 10
   /// The acknowledgment of grpc-go's bandwidth ping waits for this much output or this much time.
   /// The client enlarges its window only for samples above two thirds of 64 KiB.
   static let bandwidthSampleBytes = 32 << 10

@@ -18,8 +18,8 @@ internal import Synchronization
 /// Every operation throws `ClientError`, whose `outcome` is a guarantee: a `notApplied` request
 /// will never take effect; an `unknown` one may have, and the caller decides whether to retry
 /// (pitfall 60). The client automatically retries reads, writes that failed as `notApplied`, writes
-/// with `ifUnknown: .sendAgain`, and writes that carry an idempotency key. Idempotency keys need
-/// feature level 2 and are limited to about 20 per second.
+/// with `ifUnknown: .sendAgain`, and writes that carry an idempotency key. Idempotency keys are
+/// limited to about 20 per second.
 ///
 /// Safe to use from many tasks; each request in flight has its own connection.
 public final class KeyValueClient: Sendable {

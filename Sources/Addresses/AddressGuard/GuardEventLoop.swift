@@ -4,6 +4,7 @@ import Glibc
 import GuardCore
 import GuardProtocol
 import LinuxNetwork
+internal import ProcessSupport
 
 /// vipguard's single-threaded event loop. It connects `GuardReconciler` to kvnode's sockets, the
 /// kernel's events and the clock. A socket's ID is its descriptor.

@@ -1,5 +1,5 @@
 import Glibc
-import LineOutput
+import ProcessSupport
 
 /// vipguard's log on standard error. The journal adds timestamps.
 package enum GuardLog {

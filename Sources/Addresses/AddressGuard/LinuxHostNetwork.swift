@@ -2,6 +2,7 @@ package import Determinism
 package import GuardCore
 import LinuxNetwork
 package import NetworkTypes
+internal import ProcessSupport
 
 /// The production `HostNetwork`, which controls the Linux kernel through netlink and packet
 /// sockets. Not thread-safe.

@@ -1,9 +1,9 @@
+package import AddressOwnership
 package import ClientProtocol
 package import Determinism
 internal import GuardProtocol
 package import NetworkTypes
 package import RaftTypes
-package import VirtualIP
 
 /// Holds the service addresses that are assigned to this node, keeps it able to take over the
 /// others, and reports its health for each.

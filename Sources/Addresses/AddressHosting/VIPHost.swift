@@ -1,9 +1,9 @@
+package import AddressOwnership
 package import ClientProtocol
 package import Determinism
 package import GuardProtocol
 internal import NetworkTypes
 package import RaftTypes
-package import VirtualIP
 
 /// Holds the cluster's VIP on an interface when the replica says so, and reports whether this host
 /// could serve it.
@@ -281,4 +281,12 @@ extension VIPLossReason {
       case .expired: .expired
       }
   }
+}
+
+/// What the client listeners do, in this order, before a planned release of the VIP.
+package enum VIPDrainStep: Hashable, Sendable {
+  /// Keep accepting, but close each HTTP/1 connection after its next response.
+  case endKeepAlive
+  /// Accept no more connections, and finish the open ones.
+  case finishConnections
 }

@@ -3,6 +3,7 @@ package import Determinism
 package import Logging
 package import NIOCore
 internal import NodeRuntime
+internal import ProcessSupport
 
 /// Runs a `HostReconciler` with real sockets, processes and time. Confined to one event loop.
 package final class HostingRuntime<Host: HostReconciler> {

@@ -1,6 +1,7 @@
 package import Determinism
 package import GuardProtocol
 import NetworkTypes
+import RaftTypes
 
 /// All of vipguard's decisions: it compares the host with what kvnode has requested, repairs the
 /// difference, and reports what it cannot repair.
@@ -216,4 +217,35 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     outbox.flush(to: output)
     log.flush(to: output)
   }
+}
+
+/// The kernel did not confirm that an address was released. The process must exit without telling
+/// kvnode, and rely on the kernel to expire the address and close its fence.
+package struct AddressReleaseError: Error, CustomStringConvertible {
+  let reason: HostNetworkError
+
+  package var description: String { "cannot release an address: \(reason)" }
+}
+
+/// The addresses of ended leases, whose fences are closed in one transaction.
+struct ReleaseBatch {
+  var addresses: [IPAddress] = []
+  /// Those whose connections are reset first, while the resets can still reach the clients.
+  var resetting: [IPAddress] = []
+  /// The groups that were pinned, and so have no fence to close.
+  var pinned: [[IPAddress]] = []
+}
+
+/// The channels for which one packet requests kernel work, so that they can share transactions.
+struct RequestBatch {
+  var renewed: [GuardChannel] = []
+  var claimed: [GuardChannel] = []
+  var drained: [(channel: GuardChannel, term: Term)] = []
+}
+
+/// A holder's scan result, which is sent one chunk at a time.
+struct PendingScan {
+  let channel: GuardChannel
+  let result: FlowScan
+  var nextChunk = 0
 }

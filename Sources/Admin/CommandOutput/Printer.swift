@@ -1,4 +1,4 @@
-internal import LineOutput
+internal import ProcessSupport
 
 /// Buffered standard output.
 ///

@@ -1,4 +1,4 @@
-internal import LineOutput
+internal import ProcessSupport
 
 /// A text table with aligned columns. Control characters in cells are escaped.
 ///

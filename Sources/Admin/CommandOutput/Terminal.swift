@@ -1,6 +1,6 @@
 package import AdminSupport
 internal import Glibc
-internal import LineOutput
+internal import ProcessSupport
 
 /// Standard output and standard error, and what they are connected to.
 ///

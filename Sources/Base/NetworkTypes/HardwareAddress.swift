@@ -1,16 +1,16 @@
 /// A six-byte Ethernet MAC address.
-public struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
+package struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
   /// The six bytes of the MAC address.
-  public let bytes: [UInt8]
+  package let bytes: [UInt8]
 
   /// Returns nil unless `bytes` has exactly six elements.
-  public init?(bytes: some Sequence<UInt8>) {
+  package init?(bytes: some Sequence<UInt8>) {
     self.bytes = Array(bytes)
     if self.bytes.count != 6 { return nil }
   }
 
   /// Parses `aa:bb:cc:dd:ee:ff`, case-insensitively. Returns nil for any other format.
-  public init?(_ text: String) {
+  package init?(_ text: String) {
     let parts = text.split(separator: ":", maxSplits: 6, omittingEmptySubsequences: false)
     guard parts.count == 6, parts.allSatisfy({ $0.utf8.count == 2 }) else { return nil }
     var bytes: [UInt8] = []
@@ -23,9 +23,9 @@ public struct HardwareAddress: Hashable, Comparable, Sendable, CustomStringConve
     self.bytes = bytes
   }
 
-  public static func < (a: Self, b: Self) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
+  package static func < (a: Self, b: Self) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
 
-  public var description: String {
+  package var description: String {
     bytes.map { byte in
       let digits = String(byte, radix: 16)
       return byte < 16 ? "0" + digits : digits

@@ -1,18 +1,18 @@
 /// A CIDR block, such as `10.77.0.0/24`.
-public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
-  public let address: IPAddress
+package struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
+  package let address: IPAddress
   /// The prefix length in bits.
-  public let length: Int
+  package let length: Int
 
   /// Returns nil if the prefix `length` is negative or exceeds the number of bits in the address.
-  public init?(_ address: IPAddress, length: Int) {
+  package init?(_ address: IPAddress, length: Int) {
     guard (0...address.bytes.count * 8).contains(length) else { return nil }
     self.address = address
     self.length = length
   }
 
   /// Parses CIDR notation such as `10.77.0.0/24`. A bare address is treated as /32 or /128.
-  public init?(_ text: String) {
+  package init?(_ text: String) {
     let parts = text.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)
     guard let address = parts.first.flatMap({ IPAddress(String($0)) }), parts.count <= 2 else {
       return nil
@@ -22,10 +22,10 @@ public struct IPNetwork: Hashable, Sendable, CustomStringConvertible {
     self.init(address, length: length)
   }
 
-  public var description: String { "\(address)/\(length)" }
+  package var description: String { "\(address)/\(length)" }
 
   /// Whether the address lies in this network.
-  public func contains(_ other: IPAddress) -> Bool {
+  package func contains(_ other: IPAddress) -> Bool {
     guard other.family == address.family else { return false }
     return (0..<length).allSatisfy { bit in
       let mask = UInt8(0x80) >> UInt8(bit % 8)

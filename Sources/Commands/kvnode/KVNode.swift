@@ -4,9 +4,9 @@ import CProcess
 import ChildProcesses
 import FoundationEssentials
 import Glibc
-import LineOutput
 import Logging
 import NodeConfig
+import ProcessSupport
 import QuoinServer
 import Synchronization
 

@@ -129,8 +129,7 @@ extension Handshake {
       incarnation: DiskIncarnation(try reader.readUInt64()))
   }
 
-  // Writes the random process ID. It must be the last field, because the older release 67a7e5d does
-  // not know this field and can skip unknown bytes only at the end of a frame.
+  // The process ID is optional, so it must be the last field.
   private static func write(process identity: Identity, to writer: inout ByteWriter) {
     if let process = identity.process { writer.write(process) }
   }

@@ -67,6 +67,6 @@ package struct BackgroundKVStoreJob: Sendable {
     } catch {
       body = .failed(ClientError(error))
     }
-    return .scanned(requestID, ClientReply(stamp: header, body: body))
+    return .scanned(requestID, ClientReply(header: header, body: body))
   }
 }

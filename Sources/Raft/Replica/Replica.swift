@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import BinaryCodec
 package import ClientProtocol
 package import Determinism
@@ -6,7 +7,6 @@ package import NetworkTypes
 internal import PeerProtocol
 package import RaftCore
 package import RaftTypes
-internal import VirtualIP
 package import WriteAheadLog
 
 /// A complete node as a deterministic state machine. It takes all inputs of an event-loop iteration

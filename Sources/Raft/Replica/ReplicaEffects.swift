@@ -1,10 +1,10 @@
+package import AddressOwnership
 package import ClientProtocol
 package import Determinism
 package import KeyValueStore
 package import PeerProtocol
 package import RaftCore
 package import RaftTypes
-package import VirtualIP
 package import WriteAheadLog
 
 /// Work for the storage thread, completed in order.

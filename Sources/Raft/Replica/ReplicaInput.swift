@@ -1,3 +1,4 @@
+package import AddressOwnership
 package import ClientProtocol
 package import Determinism
 package import KeyValueStore
@@ -5,7 +6,6 @@ package import NetworkTypes
 package import PeerProtocol
 package import RaftCore
 package import RaftTypes
-package import VirtualIP
 package import WriteAheadLog
 
 /// An event that drives the replica. It is passed in with the time at which it occurred.

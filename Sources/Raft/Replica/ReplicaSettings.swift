@@ -1,8 +1,8 @@
+package import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 package import RaftCore
 package import RaftTypes
-package import VirtualIP
 package import WriteAheadLog
 
 /// A replica's startup configuration.

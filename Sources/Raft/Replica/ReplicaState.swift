@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
@@ -5,7 +6,6 @@ package import KeyValueStore
 internal import PeerProtocol
 package import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 internal import WriteAheadLog
 
 /// The state shared by the components of a `Replica`: the Raft core, the store, node health, and

@@ -109,7 +109,7 @@ struct ShutdownSequence: Sendable {
     guard node.now < transferDeadline else { return true }
     guard attempts < Self.transferAttempts, node.core.successor != nil else {
       enter(stage, until: transferDeadline)
-      // A leader that was just elected has yet to hear from its followers.
+      // A leader that was just elected has yet to get replies from its followers.
       return node.isEstablishedLeader
     }
     handover.begin(to: nil, &node)

@@ -1,5 +1,5 @@
-internal import BlockingWork
 package import FoundationEssentials
+internal import ProcessSupport
 internal import X509
 
 /// The parsed contents of a node's certificate and key files.

@@ -1,6 +1,6 @@
-internal import BlockingWork
 internal import CProcess
 internal import Glibc
+internal import ProcessSupport
 internal import Synchronization
 
 /// The way of a child from vfork(2) to the end of exec(2). The thread that forks is blocked for all

@@ -1,5 +1,6 @@
 internal import Determinism
 import Glibc
+internal import ProcessSupport
 
 /// Throttles background disk work, such as writing a snapshot, by pausing after each chunk. This
 /// leaves CPU time and disk bandwidth for the event loop and the Raft log. Pauses are skipped if

@@ -1,5 +1,7 @@
 package import Backups
 internal import Glibc
+import Glibc
+internal import ProcessSupport
 package import RaftTypes
 internal import Replica
 internal import Synchronization
@@ -13,7 +15,7 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
   private let logs: WorkerThread<Work>
   private let snapshots: WorkerThread<Work>
 
-  package static var wallClock: LogTime { BootClock.logTime() }
+  package static var wallClock: LogTime { LogTime(milliseconds: BootClock.wallTime / 1_000_000) }
 
   /// - Parameters:
   ///   - paths: The backup directory, and the node's data directory.
@@ -83,4 +85,11 @@ package final class BackupWorkers<Files: FileSystem & Sendable>: Sendable {
     let free = [oneSpace, otherSpace].map { Double($0.f_bavail) * Double($0.f_frsize) }
     return one.st_dev == other.st_dev || abs(free[0] - free[1]) <= Limits.sameFreeSpaceBytes
   }
+}
+
+/// Lowers the scheduling priority of background threads in favor of those that serve clients.
+enum BackgroundThreadPriority {
+  /// Lowers the calling thread's priority. On Linux the nice value is per thread (setpriority(2),
+  /// NOTES).
+  static func apply() { _ = setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) }
 }

@@ -1,6 +1,6 @@
-package import BlockingWork
 internal import NIOConcurrencyHelpers
 package import NIOCore
+package import ProcessSupport
 
 extension ExternalPath {
   /// Runs a check of the path off the event loop.

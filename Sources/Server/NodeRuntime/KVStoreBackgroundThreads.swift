@@ -1,5 +1,6 @@
 internal import Determinism
 import Glibc
+internal import ProcessSupport
 internal import Replica
 
 /// Background threads that work on views and copies of the store, off the event loop.

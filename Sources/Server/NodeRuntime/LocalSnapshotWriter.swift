@@ -2,6 +2,7 @@ internal import BinaryCodec
 internal import Determinism
 internal import KeyValueStore
 internal import Logging
+internal import ProcessSupport
 internal import RaftTypes
 internal import Replica
 internal import WriteAheadLog

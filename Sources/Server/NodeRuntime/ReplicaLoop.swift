@@ -1,13 +1,14 @@
+package import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 package import KeyValueStore
 package import Logging
 package import NIOCore
 package import PeerProtocol
+internal import ProcessSupport
 internal import RaftCore
 package import RaftTypes
 package import Replica
-package import VirtualIP
 package import WriteAheadLog
 
 /// Receives a replica's lifecycle events. Called on its event loop.
@@ -111,7 +112,8 @@ where Files: Sendable {
     inputs.reserveCapacity(arrived.count)
     let startTime = BootClock.now()
     replica.throttleWatches(hasEventBacklog())
-    let effects = replica.step(arrived, at: startTime, wallClock: BootClock.logTime())
+    let effects = replica.step(
+      arrived, at: startTime, wallClock: LogTime(milliseconds: BootClock.wallTime / 1_000_000))
     replica.publish(to: port)
     if let peers = effects.peers { onLevelChange(peers.level) }
     onStatusUpdate()

@@ -1,4 +1,5 @@
 package import Replica
+internal import Synchronization
 package import WriteAheadLog
 
 /// The storage thread, which has exclusive access to the log and the hard state.
@@ -97,4 +98,14 @@ struct WALSegmentPreallocator<Files: FileSystem & Sendable>: Sendable {
       }
     ])
   }
+}
+
+/// Counts the bytes appended to the Raft log since startup. `BackgroundThrottle` uses the count to
+/// speed up snapshot writes when the log grows quickly.
+final class LogGrowthCounter: Sendable {
+  private let total = Atomic<UInt64>(0)
+
+  var bytes: UInt64 { total.load(ordering: .relaxed) }
+
+  func add(_ bytes: Int) { total.wrappingAdd(UInt64(bytes), ordering: .relaxed) }
 }

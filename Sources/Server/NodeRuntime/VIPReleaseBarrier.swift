@@ -1,6 +1,6 @@
-internal import NIOCore
+package import AddressOwnership
+package import NIOCore
 internal import Replica
-internal import VirtualIP
 
 /// Delays a node's peer messages and disk writes until it has released the virtual IP, without
 /// blocking the event loop.
@@ -36,4 +36,14 @@ final class VIPReleaseBarrier {
   private func released() {
     for effects in queue.released() where admit(effects) { resume(effects) }
   }
+}
+
+/// Acquires and releases the virtual IP by using a loopback socket, the vipguard helper, or an
+/// operator's program.
+package protocol VIPActionHandler: AnyObject {
+  /// Starts a virtual IP action without blocking. The result of acquiring the address is delivered
+  /// later as a `ReplicaInput`.
+  /// - Returns: A future if the action is a release that has not finished yet. It completes when
+  ///   all connections to the address are closed and no new ones can be made.
+  func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>?
 }

@@ -1,6 +1,8 @@
 internal import Determinism
 import Glibc
+internal import ProcessSupport
 internal import Replica
+internal import Synchronization
 internal import WriteAheadLog
 
 /// Passes batches of tasks to the `WALTaskExecutor`, posts the results, and retries while the disk
@@ -61,4 +63,13 @@ final class WALTaskRunner<Files: FileSystem & Sendable>: @unchecked Sendable {
   }
 
   func recordSyncedEnd() throws(LogError) { try executor.recordSyncedEnd() }
+}
+
+/// A thread-safe histogram of the time to write and sync each batch of entries.
+final class LogWriteLatencies: Sendable {
+  private let times = Mutex(DurationHistogram())
+
+  var all: DurationHistogram { times.withLock { $0 } }
+
+  func record(_ span: TimeSpan) { times.withLock { $0.record(span) } }
 }

@@ -1,5 +1,5 @@
-internal import BlockingWork
 internal import NIOConcurrencyHelpers
+internal import ProcessSupport
 
 /// A thread that processes its queue in batches. Jobs that arrive during one batch form the next,
 /// so no timer is needed.

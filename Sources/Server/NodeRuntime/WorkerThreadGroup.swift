@@ -1,5 +1,5 @@
-internal import BlockingWork
 internal import NIOConcurrencyHelpers
+internal import ProcessSupport
 
 /// Tracks one node's worker threads, so that a program that embeds the node can stop them and wait
 /// until they no longer access the data directory.

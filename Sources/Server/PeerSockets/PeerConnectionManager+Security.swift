@@ -1,5 +1,6 @@
 internal import BinaryCodec
 internal import Determinism
+internal import LoopEnvironment
 internal import NIOCore
 package import PeerProtocol
 package import RaftTypes
@@ -8,7 +9,7 @@ extension PeerConnectionManager {
   func configureIncoming(_ channel: any Channel) throws {
     let handler = IncomingPeerHandler(of: self)
     if let security {
-      try channel.pipeline.syncOperations.addHandler(TLSDetector(security, handler))
+      try channel.pipeline.syncOperations.addHandler(handler.makeTLSDetector(security))
     }
     try channel.pipeline.syncOperations.addHandler(handler)
   }
@@ -104,5 +105,27 @@ extension PeerConnectionManager {
       frame.write(to: &writer)
     }
     return writer.bytes
+  }
+}
+
+extension IncomingPeerHandler {
+  /// A plaintext handshake starts with its length. Three bytes of a TLS record would encode one
+  /// above the limit.
+  fileprivate func makeTLSDetector(_ security: any PeerSecurity) -> TLSDetector {
+    TLSDetector(reading: 3) { [self] isTLS, bytes, insert in
+      guard isTLS else {
+        if security.allowsPlaintext || Self.isMTUProbe(bytes) { return true }
+        reject(
+          "the peer does not use TLS, but tls.members is on here; rejoin it with kvctl setup --join"
+        )
+        return false
+      }
+      do { try insert(security.makeServerHandler(isFromMemberHost: isFromMemberHost)) } catch {
+        reject("cannot start TLS: \(error.shortDescription)")
+        return false
+      }
+      isEncrypted = true
+      return true
+    }
   }
 }

@@ -157,7 +157,7 @@ public struct Store: Sendable {
   /// The number of compacted versions still in memory because an older view may read them.
   public var heldVersions: Int { reclaimer.count }
   /// The history of which leaders claimed, acquired and released the virtual IP.
-  public var addresses: VIPClaimHistory { contents.addresses }
+  package var addresses: VIPClaimHistory { contents.addresses }
 
   /// Reads one page of a range, at the current or an older revision.
   public func read(_ query: RangeQuery) throws(StoreRejection) -> RangeResult {

@@ -30,7 +30,7 @@ public struct StoreView: Sendable {
   var quotas = QuotaTable()
   var legacyCompaction: LegacyCompactionTable?
   /// The history of claims, acquisitions and releases of the virtual IP.
-  public internal(set) var addresses = VIPClaimHistory()
+  package internal(set) var addresses = VIPClaimHistory()
   /// The cluster's feature level as of the applied index.
   public internal(set) var level = FeatureLevel.first
   /// The revision of the last write transaction.

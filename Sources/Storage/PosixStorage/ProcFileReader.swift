@@ -1,11 +1,11 @@
 internal import SystemPackage
 
 /// Reads files in /proc (proc(5)), which report no size and are generated on demand.
-public enum ProcFileReader {
+package enum ProcFileReader {
   /// Returns the file's lines, or an empty array if it cannot be read.
   /// - Parameter shouldContinue: the file is read in chunks, and this closure receives one complete
   ///   line per chunk. Return false to stop reading.
-  public static func lines(
+  package static func lines(
     _ path: String, while shouldContinue: (Substring) -> Bool = { _ in true }
   )
     -> [Substring]

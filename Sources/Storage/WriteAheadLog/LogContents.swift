@@ -1,22 +1,22 @@
-public import RaftTypes
+package import RaftTypes
 
 /// All readable contents of a data directory, for disaster recovery. Unlike `WriteAheadLog.open`,
 /// this reports corruption instead of failing on it.
-public struct LogContents: Equatable, Sendable {
-  public let identity: DiskIdentity
+package struct LogContents: Equatable, Sendable {
+  package let identity: DiskIdentity
   /// The Raft hard state (term and vote), or nil if both copies are lost.
-  public private(set) var ballot: HardState?
+  package private(set) var ballot: HardState?
   /// The fully verified snapshots, newest first.
-  public private(set) var snapshots: [SnapshotFile] = []
+  package private(set) var snapshots: [SnapshotFile] = []
   /// The log position immediately before the first entry in `slots`.
-  public var base: LogPosition { replay.base }
+  package var base: LogPosition { replay.base }
   /// The log entries up to the first unreadable record. If only a record's body is corrupt, its
   /// entries appear as `.faulty` placeholders that keep their term and index.
-  public var slots: [LogSlot] { replay.slots }
+  package var slots: [LogSlot] { replay.slots }
   /// The corruption found, in file order.
-  public private(set) var damages: [CorruptionReport] = []
+  package private(set) var damages: [CorruptionReport] = []
   /// Whether reading stopped at unreadable data, so that `slots` may be only a prefix of the log.
-  public private(set) var isLogCut = false
+  package private(set) var isLogCut = false
   /// Where the log ended when it was last idle or stopped. No entry up to there is a torn write.
   package private(set) var syncedEnd = LogPosition.origin
   /// Whether at least one segment header was read.
@@ -25,7 +25,7 @@ public struct LogContents: Equatable, Sendable {
 
   /// Reads a whole directory, changing nothing. Throws like `LogInspection.run`, and also if a
   /// later release wrote something that this one cannot interpret.
-  public init(_ files: some FileSystem) throws(LogError) {
+  package init(_ files: some FileSystem) throws(LogError) {
     var findings: [LogInspectionResult] = []
     try LogInspection(files).run { findings.append($0) }
     guard case .identity(let identity)? = findings.first else {
@@ -37,7 +37,7 @@ public struct LogContents: Equatable, Sendable {
   }
 
   /// Reads only the directory's identity. Throws like `LogInspection.run`.
-  public static func identity(_ files: some FileSystem) throws(LogError) -> DiskIdentity {
+  package static func identity(_ files: some FileSystem) throws(LogError) -> DiskIdentity {
     var notes: [LogRecoveryDiagnostic] = []
     guard let identity = try IdentityFile.read(files, repairing: false, &notes) else {
       throw .file(.notFound(path: OnDiskFormat.identityFile))
@@ -46,7 +46,7 @@ public struct LogContents: Equatable, Sendable {
   }
 
   /// Creates the contents from given values, without reading a disk.
-  public init(
+  package init(
     identity: DiskIdentity, ballot: HardState?, snapshots: [SnapshotFile],
     base: LogPosition, slots: [LogSlot], damages: [CorruptionReport] = [], isLogCut: Bool = false
   ) {
@@ -70,17 +70,17 @@ public struct LogContents: Equatable, Sendable {
 
   /// The last log position, or the newest snapshot's position if the snapshot supersedes the log
   /// (Raft §7).
-  public var last: LogPosition {
+  package var last: LogPosition {
     guard let newest = snapshots.first?.descriptor.position else { return replay.last }
     return newest.index > replay.last.index || !holds(newest) && newest.index > base.index
       ? newest : replay.last
   }
 
   /// The log entry (intact or corrupt) at `index`, or nil if `index` is outside the log.
-  public func slot(at index: LogIndex) -> LogSlot? { replay.slot(at: index) }
+  package func slot(at index: LogIndex) -> LogSlot? { replay.slot(at: index) }
 
   /// Whether the log contains `position` or starts immediately after it.
-  public func holds(_ position: LogPosition) -> Bool {
+  package func holds(_ position: LogPosition) -> Bool {
     base == position || slot(at: position.index)?.position == position
   }
 

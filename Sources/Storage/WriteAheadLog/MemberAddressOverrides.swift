@@ -1,18 +1,18 @@
 internal import BinaryCodec
-public import RaftTypes
+package import RaftTypes
 
 /// Address overrides for members that moved while the cluster had no leader. Stored in the data
 /// directory's `addresses` file, one `ID PEER CLIENT` line per member.
 ///
 /// The file only provides addresses; peer identity is still verified on connection. It is kept
 /// until the replicated membership has the same addresses.
-public struct MemberAddressOverrides: Hashable, Sendable {
-  public let places: [MemberEndpoints]
+package struct MemberAddressOverrides: Hashable, Sendable {
+  package let places: [MemberEndpoints]
 
-  public init(_ endpoints: [MemberEndpoints]) { self.places = endpoints }
+  package init(_ endpoints: [MemberEndpoints]) { self.places = endpoints }
 
   /// Reads the address overrides, or returns nil if the data directory has no `addresses` file.
-  public static func read(_ files: some FileSystem) throws(LogError) -> MemberAddressOverrides? {
+  package static func read(_ files: some FileSystem) throws(LogError) -> MemberAddressOverrides? {
     let bytes: [UInt8]
     do throws(FileSystemError) {
       let file = try files.open(OnDiskFormat.addressFile)
@@ -47,13 +47,13 @@ public struct MemberAddressOverrides: Hashable, Sendable {
   }
 
   /// Durably replaces the file.
-  public func write(_ files: some FileSystem) throws(LogError) {
+  package func write(_ files: some FileSystem) throws(LogError) {
     let text = places.map { "\($0.id.number) \($0.peerAddress) \($0.clientAddress)\n" }.joined()
     try files.replace(OnDiskFormat.addressFile, with: Array(text.utf8))
   }
 
   /// Removes the file. Call once the replicated membership has the new addresses.
-  public static func remove(_ files: some FileSystem) throws(LogError) {
+  package static func remove(_ files: some FileSystem) throws(LogError) {
     do throws(FileSystemError) {
       try files.removeIfExists(OnDiskFormat.addressFile)
       try files.syncDirectory("")

@@ -1,4 +1,4 @@
-public import RaftTypes
+package import RaftTypes
 
 /// Replaces a node's data with the data of another recovery epoch (the cluster's generation after a
 /// disaster recovery). The new data is staged in `epoch-<E>.new`, and the old data is then moved to
@@ -8,9 +8,9 @@ public import RaftTypes
 /// repeated. `complete` archives the old identity file first and installs the new one last. After a
 /// crash between those two renames, the node cannot start until `complete` is called again and
 /// finishes the swap.
-public struct RecoveryEpochMigration<Files: FileSystem> {
+package struct RecoveryEpochMigration<Files: FileSystem> {
   /// How far the replacement of the data directory's contents has progressed.
-  public enum Stage: Hashable, Sendable {
+  package enum Stage: Hashable, Sendable {
     /// The new data is missing or incomplete.
     case none
     /// The new data is fully staged, and the old data is still active.
@@ -29,16 +29,16 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
   }
 
   private let files: Files
-  public let epoch: UInt64
+  package let epoch: UInt64
 
-  public init(_ files: Files, epoch: UInt64) {
+  package init(_ files: Files, epoch: UInt64) {
     self.files = files
     self.epoch = epoch
   }
 
   /// Finds a data replacement that was staged on disk but not completed. If there are several,
   /// returns the one for the highest recovery epoch. Returns nil if there is none.
-  public static func found(on files: Files) throws(LogError) -> RecoveryEpochMigration? {
+  package static func found(on files: Files) throws(LogError) -> RecoveryEpochMigration? {
     let epochs = try mappingErrors { () throws(FileSystemError) in try files.list("") }.compactMap {
       name in
       name.hasPrefix("epoch-") && name.hasSuffix(".new")
@@ -52,12 +52,12 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
   }
 
   /// The staging directory for the new data.
-  public var prepared: String { "epoch-\(epoch).new" }
+  package var prepared: String { "epoch-\(epoch).new" }
   /// The directory that the old data is moved to.
-  public var aside: String { "before-epoch-\(epoch)" }
+  package var aside: String { "before-epoch-\(epoch)" }
 
   /// Determines the progress of the change from the files on disk.
-  public func stage() throws(LogError) -> Stage {
+  package func stage() throws(LogError) -> Stage {
     try Self.mappingErrors { () throws(FileSystemError) in
       guard try names(in: prepared).contains(OnDiskFormat.identityFile) else { return .none }
       return try names(in: "").contains(OnDiskFormat.identityFile) ? .prepared : .interrupted
@@ -67,7 +67,7 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
   /// Returns a staging directory that is ready to be formatted. Any data staged by an earlier
   /// attempt becomes invalid. Throws `.alreadyFormatted` if the archive directory
   /// `before-epoch-<E>` already holds data, because archived data is never overwritten.
-  public func prepare() throws(LogError) -> Subdirectory<Files> {
+  package func prepare() throws(LogError) -> Subdirectory<Files> {
     let archived = try Self.mappingErrors { () throws(FileSystemError) in try names(in: aside) }
     guard archived.isEmpty else { throw .alreadyFormatted(found: [aside]) }
     return try Self.mappingErrors { () throws(FileSystemError) in
@@ -84,7 +84,7 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
 
   /// The identity of the staged data.
   /// - Precondition: the new data is fully staged.
-  public func identity() throws(LogError) -> DiskIdentity {
+  package func identity() throws(LogError) -> DiskIdentity {
     var notes: [LogRecoveryDiagnostic] = []
     let staging = try Self.mappingErrors { () throws(FileSystemError) in
       try Subdirectory(files, prepared)
@@ -97,7 +97,7 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
 
   /// The descriptor of the staged snapshot, which defines the new cluster and its membership.
   /// - Precondition: the new data is fully staged.
-  public func snapshot() throws(LogError) -> SnapshotDescriptor {
+  package func snapshot() throws(LogError) -> SnapshotDescriptor {
     // An interrupted `complete` may already have moved the snapshots from the staging directory to
     // the data directory.
     let directory = OnDiskFormat.snapshotDirectory
@@ -122,7 +122,7 @@ public struct RecoveryEpochMigration<Files: FileSystem> {
 
   /// Durably archives the old data and installs the new data. Safe to retry after an interruption.
   /// - Precondition: the new data is fully staged.
-  public func complete() throws(LogError) {
+  package func complete() throws(LogError) {
     let stage = try stage()
     precondition(stage != .none, "RecoveryEpochMigration: \(prepared) is not whole")
     try Self.mappingErrors { () throws(FileSystemError) in

@@ -2,6 +2,7 @@ import ClusterHarness
 import Determinism
 import Glibc
 import NetworkTypes
+import ProcessSupport
 import Testing
 
 @testable import LinuxNetwork

@@ -2,6 +2,7 @@ import ClusterHarness
 import Determinism
 import Glibc
 import NetworkTypes
+import ProcessSupport
 
 @testable import LinuxNetwork
 

@@ -4,6 +4,7 @@ import GuardCore
 import GuardProtocol
 import LinuxNetwork
 import NetworkTypes
+import ProcessSupport
 import RaftTypes
 
 /// vipguard's reconciler on a lab host, with one service address. The test plays kvnode.

@@ -3,6 +3,7 @@ import Determinism
 import Glibc
 import LinuxNetwork
 import NetworkTypes
+import ProcessSupport
 
 /// A network segment of a few hosts in network namespaces owned by this process. It uses the real
 /// kernel, is invisible from outside, and disappears with its last descriptor, even after a crash.

@@ -1,5 +1,6 @@
 import Determinism
 import NetworkTypes
+import ProcessSupport
 
 @testable import LinuxNetwork
 

@@ -1,6 +1,7 @@
 import Determinism
 import LinuxNetwork
 import NetworkTypes
+import ProcessSupport
 
 /// A neighbor that sends ARP or NDP probes for the VIP.
 struct VIPProber {

@@ -1,3 +1,5 @@
+import AddressOwnership
+import BinaryCodec
 import ClientProtocol
 import Determinism
 import KeyValueStore
@@ -6,7 +8,6 @@ import PeerProtocol
 import RaftTypes
 import Replica
 import Testing
-import VirtualIP
 
 /// Three nodes with service addresses on one network segment. Each host's kernel enforces the
 /// expiry of its addresses, even if the host's processes die.

@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import KeyValueStore
@@ -6,7 +7,6 @@ import RaftCore
 import RaftTypes
 import TestTraits
 import Testing
-import VirtualIP
 
 @testable import Replica
 

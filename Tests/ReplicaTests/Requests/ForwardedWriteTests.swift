@@ -40,7 +40,7 @@ final class ForwardedWriteTests {
 
   private func respond(to frame: PeerFrame, with error: ClientError) {
     guard case .forward(let message) = frame else { preconditionFailure("\(frame)") }
-    let reply = ClientReply(stamp: replicas[leader].replica.replyHeader, body: .failed(error))
+    let reply = ClientReply(header: replicas[leader].replica.replyHeader, body: .failed(error))
     let response = PeerRPCMessage(id: message.id, bytes: reply.encoded()[...])
     replicas.step(follower, .frame(.forwardReply(response), from: id(leader)))
   }
@@ -69,7 +69,7 @@ final class ForwardedWriteTests {
     for read in reads {
       #expect(replicas.reply(number, read) != nil && replicas.error(number, read) == nil)
     }
-    let header = try #require(replicas.reply(number, tag)).stamp
+    let header = try #require(replicas.reply(number, tag)).header
     #expect(header.revision == replicas[followers[0]].replica.store.revision)
     expectAppliedOnce(tag, at: number)
   }

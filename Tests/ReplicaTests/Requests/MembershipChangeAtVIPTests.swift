@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import ClientServices
 import Determinism
@@ -6,7 +7,6 @@ import RaftCore
 import RaftTypes
 import Replica
 import Testing
-import VirtualIP
 
 @Suite("A membership change at the VIP")
 struct MembershipChangeAtVIPTests {

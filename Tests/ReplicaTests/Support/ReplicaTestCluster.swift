@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import KeyValueStore
@@ -6,7 +7,6 @@ import RaftCore
 import RaftTypes
 import Replica
 import Testing
-import VirtualIP
 import WriteAheadLog
 
 /// Three replicas whose frames arrive immediately and in order, unless a test cuts a link.

@@ -4,6 +4,7 @@ import GuardCore
 import GuardProtocol
 import LinuxNetwork
 import NetworkTypes
+import ProcessSupport
 import RaftTypes
 import TestTraits
 import Testing

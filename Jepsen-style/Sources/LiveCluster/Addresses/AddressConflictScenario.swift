@@ -1,5 +1,7 @@
 internal import ClientProtocol
+internal import Determinism
 internal import KeyValueClient
+internal import ProcessSupport
 
 /// Tests IP address conflict detection under full CPU load. The test configures a service address
 /// (floating IP) that a host outside the cluster already uses. No node may take the address while
@@ -16,7 +18,7 @@ package struct AddressConflictScenario {
     try lab.setAddress("add", address, in: TestNetworkTopology.observer)
     let owner = try await lab.holders(of: [address])[address]
     let load = try lab.reaper.loadProcessors()
-    let (startTime, end) = (BootClock.now, ContinuousClock.now + duration)
+    let (startTime, end) = (BootClock.now().nanoseconds, ContinuousClock.now + duration)
     try await lab.client.defineServiceAddress(.init(address, name: "taken"), ifUnknown: .sendAgain)
     while ContinuousClock.now < end {
       try await Task.sleep(for: .milliseconds(250))

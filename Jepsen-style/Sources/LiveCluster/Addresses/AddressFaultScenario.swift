@@ -2,6 +2,7 @@ internal import Determinism
 package import Exemptions
 internal import Faults
 internal import KeyValueClient
+internal import ProcessSupport
 
 /// Injects one fault after another into five nodes with six service addresses, keeping a connection
 /// open to each address.
@@ -19,7 +20,7 @@ package struct AddressFaultScenario {
     let holders: [String: Int]
     let leader: Int
     let term: UInt64
-    let startTime = BootClock.now
+    let startTime = BootClock.now().nanoseconds
     /// The addresses that the fault is meant to move.
     var affected: [String] = []
     var downtime: UInt64 = 0

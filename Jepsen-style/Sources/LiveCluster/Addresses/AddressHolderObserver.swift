@@ -1,6 +1,8 @@
+internal import Determinism
 internal import Glibc
 internal import NIOCore
 internal import NIOPosix
+internal import ProcessSupport
 internal import Synchronization
 
 /// Determines which host holds each address, without querying Quoin or sharing code with it.
@@ -65,7 +67,8 @@ final class AddressHolderObserver: Sendable {
       state.sweep += 1
       for address in state.watchedAddresses {
         let frame = Self.frames.ping(
-          address, payload: withUnsafeBytes(of: (state.sweep, BootClock.now), Array.init))
+          address,
+          payload: withUnsafeBytes(of: (state.sweep, BootClock.now().nanoseconds), Array.init))
         _ = send(descriptor, frame, frame.count, 0)
         receive(&state)
       }

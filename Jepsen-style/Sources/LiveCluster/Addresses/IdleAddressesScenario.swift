@@ -1,4 +1,6 @@
+internal import Determinism
 internal import KeyValueClient
+internal import ProcessSupport
 internal import RaftTypes
 
 /// Measures a cluster with the maximum number of service addresses while nothing fails: each host's
@@ -25,7 +27,7 @@ package struct IdleAddressesScenario {
     if !underLoad { lab.observer.watch([]) }
     let load = underLoad ? try lab.reaper.loadProcessors() : []
     let (before, term) = (try await lab.client.serviceAddresses(), try await lab.leadership().term)
-    let startTime = BootClock.now
+    let startTime = BootClock.now().nanoseconds
     let measured = try await measure(for: duration, before)
     for process in load { process.killAndWait() }
     let moves = Self.moves(from: before, to: try await lab.client.serviceAddresses())

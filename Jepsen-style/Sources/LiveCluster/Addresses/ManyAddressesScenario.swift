@@ -1,4 +1,6 @@
+internal import Determinism
 internal import KeyValueClient
+internal import ProcessSupport
 
 /// Kills one follower in a five-node cluster that has 100 service addresses (floating IPs). The
 /// follower's addresses must fail over within the time limit, without interrupting other addresses
@@ -39,7 +41,7 @@ package struct ManyAddressesScenario {
     let victim = followers[number % followers.count]
     let moved = addresses.filter { before[$0] == victim }
     try lab.require("node \(victim) holds an address", !moved.isEmpty)
-    let startTime = BootClock.now
+    let startTime = BootClock.now().nanoseconds
     var gap: UInt64 = 0
     try await lab.withFaults([(victim, .killed)]) { _ in
       try await lab.holders(of: addresses, except: [victim])

@@ -1,7 +1,9 @@
 internal import ClientProtocol
+internal import Determinism
 internal import Glibc
 internal import KeyValueClient
 internal import NIOCore
+internal import ProcessSupport
 internal import RaftTypes
 
 /// The cluster violated a guarantee about service addresses.
@@ -109,7 +111,7 @@ package final class ServiceAddressTestHarness {
   ) async throws {
     var startTime: [Int: UInt64] = [:]
     for (host, fault) in faults {
-      startTime[host] = BootClock.now
+      startTime[host] = BootClock.now().nanoseconds
       try fault.inject(at: host, in: lab)
     }
     try await body(startTime)

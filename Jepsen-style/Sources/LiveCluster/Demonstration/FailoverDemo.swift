@@ -1,3 +1,6 @@
+internal import Determinism
+internal import ProcessSupport
+
 /// The failover demo. A client writes a counter through the virtual IP while the node that holds
 /// the address is killed, suspended and disconnected in turn. For comparison, the same faults are
 /// then injected into keepalived on the same test network.
@@ -70,7 +73,7 @@ package struct FailoverDemo {
       last = log.probes.last { $0.outcome == .written } ?? last
       log.discard(before: .max)
       if let last {
-        let age = (BootClock.now - last.end) / 1_000_000
+        let age = (BootClock.now().nanoseconds - last.end) / 1_000_000
         let message = age < 20 ? "" : console.styled("   no answer for \(age) ms", .bad)
         console.showProgress("  counter \(last.number), \(written) written\(message)")
       }

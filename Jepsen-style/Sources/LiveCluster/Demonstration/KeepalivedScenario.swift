@@ -1,4 +1,6 @@
+internal import Determinism
 internal import Glibc
+internal import ProcessSupport
 
 /// Injects one fault on keepalived's master and observes the address on the network.
 struct KeepalivedScenario {
@@ -33,7 +35,7 @@ struct KeepalivedScenario {
     guard let master = try routers.first(where: { try holds($0.host) }) else {
       throw HarnessError("keepalived has no master: see \(directory)")
     }
-    let begin = BootClock.now
+    let begin = BootClock.now().nanoseconds
     try inject(kind, at: master)
     try await Task.sleep(for: .seconds(6))
     if kind == .linkDown { try setLink(master.host, "up") }

@@ -1,6 +1,7 @@
 internal import ClientProtocol
 internal import Determinism
 internal import Glibc
+internal import ProcessSupport
 
 /// Repeatedly injects faults on the VIP holder while a client writes and an observer monitors the
 /// VIP.
@@ -73,7 +74,7 @@ package final class FailoverTestRunner {
     // heartbeat, VIP renewal or ARP announcement cycle.
     try await Task.sleep(for: .milliseconds(100 + random.below(200)))
     let fault = HostFaultInjector(kind, at: holder.leader, round: number, in: lab)
-    let begin = BootClock.now
+    let begin = BootClock.now().nanoseconds
     try fault.inject()
     let transferErrors = kind == .transfer ? await transfer(from: holder.leader) : []
     let successor = await successor(of: holder, under: fault)
@@ -83,7 +84,7 @@ package final class FailoverTestRunner {
     let evidence = try fault.evidence()
     try fault.heal()
     let settled = await statusClient.waitForConvergence()
-    let end = BootClock.now
+    let end = BootClock.now().nanoseconds
     log.refresh()
     let disconnects = await disconnects(of: open, since: begin)
     var round = FailoverMeasurement(

@@ -1,4 +1,6 @@
+internal import Determinism
 internal import Glibc
+internal import ProcessSupport
 
 /// Clients that stay connected to one address until the server side closes or resets the
 /// connection.
@@ -14,7 +16,7 @@ package struct LongLivedClients {
     "PUT /v1/kv/open HTTP/1.1\r\nHost: quoin\r\nContent-Length: 1\r\n\r\nx".utf8)
 
   private var clients: [Client] = []
-  private var nextWriteTime = BootClock.now
+  private var nextWriteTime = BootClock.now().nanoseconds
 
   /// Connects all clients.
   package init(host: String, port: UInt16, idle: Int, writing: Int) throws(HarnessError) {
@@ -45,7 +47,7 @@ package struct LongLivedClients {
   /// Polls the sockets for at most `interval`, and returns the disconnects detected since the
   /// previous call.
   package mutating func step() -> [ClientDisconnect] {
-    var now = BootClock.now
+    var now = BootClock.now().nanoseconds
     if now >= nextWriteTime {
       for client in clients where client.behavior == .writing {
         // Ignore send errors, because the poll(2) call below detects broken connections.
@@ -57,7 +59,7 @@ package struct LongLivedClients {
     var pollDescriptors = clients.map { pollfd(fd: $0.socket, events: Int16(POLLIN), revents: 0) }
     let wait = Int32((nextWriteTime - now) / 1_000_000 + 1)
     guard poll(&pollDescriptors, nfds_t(pollDescriptors.count), wait) > 0 else { return [] }
-    now = BootClock.now
+    now = BootClock.now().nanoseconds
     var finished: [ClientDisconnect] = []
     var remaining: [Client] = []
     for (client, pollDescriptor) in zip(clients, pollDescriptors) {

@@ -1,4 +1,6 @@
+internal import Determinism
 internal import Glibc
+internal import ProcessSupport
 
 /// Writes to one address at a fixed rate, using a new connection each time. It does not wait for
 /// earlier responses, so a stalled server cannot reduce the number of samples (coordinated
@@ -21,17 +23,17 @@ package struct WriteProber {
     address.sin_port = port.bigEndian
     guard inet_pton(AF_INET, host, &address.sin_addr) == 1 else { return nil }
     self.address = address
-    nextWriteTime = BootClock.now
+    nextWriteTime = BootClock.now().nanoseconds
   }
 
   /// Polls for at most one interval and returns the probes that completed.
   package mutating func step() -> [WriteProbeResult] {
-    var finished = begin(BootClock.now)
+    var finished = begin(BootClock.now().nanoseconds)
     var pollDescriptors = connections.map(\.pollDescriptor)
-    let now = BootClock.now
+    let now = BootClock.now().nanoseconds
     let wait = nextWriteTime > now ? Int32((nextWriteTime - now) / 1_000_000 + 1) : 0
     guard poll(&pollDescriptors, nfds_t(pollDescriptors.count), wait) >= 0 else { return finished }
-    finished += proceed(pollDescriptors, BootClock.now)
+    finished += proceed(pollDescriptors, BootClock.now().nanoseconds)
     return finished
   }
 

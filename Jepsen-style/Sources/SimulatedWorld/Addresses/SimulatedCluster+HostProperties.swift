@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import Exemptions
@@ -8,7 +9,6 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
-internal import VirtualIP
 
 // Feeds the observers with what status reports, and runs the scenarios that need a quiet cluster.
 extension SimulatedCluster {

@@ -1,4 +1,5 @@
 internal import AddressHosting
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import Faults
@@ -8,7 +9,6 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
-internal import VirtualIP
 
 // Connects each replica to its `SimulatedHost`.
 extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {

@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import Exemptions
@@ -8,7 +9,6 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
-internal import VirtualIP
 
 // The operator pins addresses, and confirms only what is true. `ExclusivityObserver` makes no
 // exception for pins.

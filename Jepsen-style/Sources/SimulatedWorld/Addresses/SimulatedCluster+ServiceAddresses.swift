@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
 internal import Exemptions

@@ -1,10 +1,10 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import Faults
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
-internal import VirtualIP
 
 // The cluster's virtual IP (VIP), on a host's interface or as a loopback socket.
 extension SimulatedCluster {

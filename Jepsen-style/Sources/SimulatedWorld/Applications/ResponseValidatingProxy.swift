@@ -46,25 +46,25 @@ private final class ValidatingReplyReceiver: ClientReplyReceiver {
   private func check(_ reply: ClientReply) throws(SimulationViolation) {
     switch (call.request, reply.body) {
     case (.write(let bytes), .written(let result)):
-      try world.oracle.responseChecker.check(bytes, by: call.caller, result, reply.stamp)
+      try world.oracle.responseChecker.check(bytes, by: call.caller, result, reply.header)
       // Record lease renewals only for commands without an idempotency key. A retry with a key
       // returns the cached first response and does not extend the lease.
       if let command = try? Command(decoding: bytes), command.key == nil {
         try world.recordLeaseRenewal(command, result, since: sent)
       }
     case (.read(let query, _), .range(let page)):
-      try world.oracle.responseChecker.check(query, page, reply.stamp)
+      try world.oracle.responseChecker.check(query, page, reply.header)
       try world.oracle.responseChecker.checkPermission(
-        to: query, of: call.caller, isDenied: false, reply.stamp)
+        to: query, of: call.caller, isDenied: false, reply.header)
     case (.examine, .found): break
     case _: return
     }
-    try world.oracle.recordResponse(reply.stamp)
+    try world.oracle.recordResponse(reply.header)
     if case .write = call.request { return }
     if case .examine(_, .stale) = call.request { return }
-    guard reply.stamp.index >= acknowledged else {
+    guard reply.header.index >= acknowledged else {
       throw SimulationViolation(
-        "services: \(reply.stamp.node) reads at \(reply.stamp.index) < \(acknowledged)")
+        "services: \(reply.header.node) reads at \(reply.header.index) < \(acknowledged)")
     }
   }
 }

@@ -1,4 +1,5 @@
 internal import Backups
+internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
 internal import Exemptions

@@ -260,11 +260,12 @@ struct SafetyOracle {
 
   /// Checks that the node that a successful transfer names has won the term of the response.
   func checkTransfer(_ reply: ClientReply) throws(SimulationViolation) {
-    guard case .transferred(let node) = reply.body, leaders[reply.stamp.term] != node else {
+    guard case .transferred(let node) = reply.body, leaders[reply.header.term] != node else {
       return
     }
     throw SimulationViolation(
-      "untrue transfer: \(reply.stamp.node) reports \(node), which has not won \(reply.stamp.term)")
+      "untrue transfer: \(reply.header.node) reports \(node), which has not won \(reply.header.term)"
+    )
   }
 
   /// Checks election safety and leader completeness.

@@ -74,7 +74,7 @@ struct WriteOutcomeChecker {
       }
       guard write.hasMetSnapshot else {
         throw SimulationViolation(
-          "unknown outcome: \(response.reply.stamp.node) gives up on a write (\(error.message))")
+          "unknown outcome: \(response.reply.header.node) gives up on a write (\(error.message))")
       }
       statistics.exemptions.add(.outcomeHiddenBySnapshot)
     }

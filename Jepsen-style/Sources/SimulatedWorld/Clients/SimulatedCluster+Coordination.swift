@@ -124,14 +124,14 @@ extension SimulatedCluster {
     _ reply: ClientReply
   ) throws(SimulationViolation) {
     if case .written(let result) = reply.body, case .write(let bytes) = sentRequest {
-      try oracle.recordResponse(reply.stamp)
-      try oracle.responseChecker.check(bytes, by: operation.call.caller, result, reply.stamp)
+      try oracle.recordResponse(reply.header)
+      try oracle.responseChecker.check(bytes, by: operation.call.caller, result, reply.header)
       if let command = try? Command(decoding: bytes) {
         try recordLeaseRenewal(command, result, since: operation.startTime)
       }
     }
     if case .range = reply.body, case .awaitChange(let query, let after) = sentRequest {
-      try checkAwaited(query, after, reply.stamp)
+      try checkAwaited(query, after, reply.header)
     }
     var step: LockAcquisition.NextAction?
     step = clients[index].coordination.request?.handle(reply.body)

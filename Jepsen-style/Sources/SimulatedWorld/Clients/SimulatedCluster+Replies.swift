@@ -15,35 +15,35 @@ extension SimulatedCluster {
     }
     clients[index].target = nil
     guard let reply else { return try handleRejection(index, isRetryable: true) }
-    clients[index].seenRevision = max(clients[index].seenRevision, reply.stamp.revision.number)
+    clients[index].seenRevision = max(clients[index].seenRevision, reply.header.revision.number)
     if case .lock(let request) = operation.task {
       return try handleLockReply(index, operation, request, reply)
     }
     switch reply.body {
-    case .written(let result): try handleWriteResult(index, operation, reply.stamp, result)
+    case .written(let result): try handleWriteResult(index, operation, reply.header, result)
     case .range(let range):
-      try oracle.recordResponse(reply.stamp)
-      guard reply.stamp.index >= operation.acknowledged else {
+      try oracle.recordResponse(reply.header)
+      guard reply.header.index >= operation.acknowledged else {
         throw SimulationViolation(
-          "\(reply.stamp.node) answers a read from \(reply.stamp.index); "
+          "\(reply.header.node) answers a read from \(reply.header.index); "
             + "when it began, \(operation.acknowledged) was acknowledged")
       }
       clients[index].leaderHint = nodeIndex
       if case .read(let query, _) = operation.call.request {
-        try oracle.responseChecker.check(query, range, reply.stamp)
+        try oracle.responseChecker.check(query, range, reply.header)
         try oracle.responseChecker.checkPermission(
-          to: query, of: operation.call.caller, isDenied: false, reply.stamp)
+          to: query, of: operation.call.caller, isDenied: false, reply.header)
       }
       try handleReadResult(index, operation, range)
     case .failed(let error):
-      note("c\(index)", "hears \(error.code) (\(error.outcome)) from \(reply.stamp.node)")
+      note("c\(index)", "hears \(error.code) (\(error.outcome)) from \(reply.header.node)")
       if case .read(let query, _) = operation.call.request, error.code == .permissionDenied {
         try oracle.responseChecker.checkPermission(
-          to: query, of: operation.call.caller, isDenied: true, reply.stamp)
+          to: query, of: operation.call.caller, isDenied: true, reply.header)
       }
       if case .read(let query, _) = operation.call.request, error.code == .compacted {
-        try oracle.recordResponse(reply.stamp)
-        try oracle.responseChecker.checkCompacted(query, reply.stamp)
+        try oracle.recordResponse(reply.header)
+        try oracle.responseChecker.checkCompacted(query, reply.header)
       }
       clients[index].leaderHint = error.leader.map { Int($0.id.number) - 1 }
       switch error.outcome {

@@ -27,7 +27,7 @@ extension SimulatedCluster {
       context.end()
       guard case .range(let page) = reply.body else { return }
       runCheck { () throws(SimulationViolation) in
-        try oracle.responseChecker.check(query, page, reply.stamp)
+        try oracle.responseChecker.check(query, page, reply.header)
       }
       reach(.staleReadAfterStart)
       if node.process?.view.leader == nil { reach(.staleReadWithoutLeader) }
@@ -48,13 +48,14 @@ extension SimulatedCluster {
     // slow read may legitimately finish after a newer one.
     for response in effects.responses {
       switch response.reply.body {
-      case .range, .found: try check(response.reply.stamp.index, against: process.servedBeforeStart)
+      case .range, .found:
+        try check(response.reply.header.index, against: process.servedBeforeStart)
       case _: break
       }
     }
     for event in effects.notifications {
       guard case .reply(let reply) = event.body else { continue }
-      try check(reply.stamp.index, against: process.servedBeforeStart)
+      try check(reply.header.index, against: process.servedBeforeStart)
     }
     guard process.view.isStateValid, !process.view.isRewound else { return }
     try check(process.view.applied, against: node.served)

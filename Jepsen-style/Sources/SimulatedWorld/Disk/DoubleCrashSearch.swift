@@ -10,10 +10,10 @@ internal import WriteAheadLog
 ///
 /// Everything synced after the restart must survive, even if the first crash left directory entries
 /// unsynced. Only about one full simulation in a thousand hits this sequence.
-public enum DoubleCrashSearch {
+package enum DoubleCrashSearch {
   /// Tries every crash point.
   /// - Returns: The first data loss found, or nil if there is none.
-  public static func search() -> SimulationViolation? {
+  package static func search() -> SimulationViolation? {
     for step in 0... {
       for seed in 0..<seedsPerStep {
         var random = SeededRandom(seed: seed)

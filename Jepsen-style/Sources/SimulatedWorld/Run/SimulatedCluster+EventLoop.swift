@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import Exemptions
@@ -6,7 +7,6 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
-internal import VirtualIP
 
 // One event-loop iteration passes all pending inputs to the replica and applies the effects in the
 // same order as production.

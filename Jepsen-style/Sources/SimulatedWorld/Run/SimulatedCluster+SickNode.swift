@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClusterHealth
 internal import Determinism
 internal import Exemptions
 internal import Faults

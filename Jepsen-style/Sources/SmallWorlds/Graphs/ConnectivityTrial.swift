@@ -4,9 +4,9 @@ internal import RaftTypes
 
 /// Runs a cluster on a network in which only some of the links work, and checks that a stable
 /// leader emerges and commits entries.
-public struct ConnectivityTrial: Sendable {
+package struct ConnectivityTrial: Sendable {
   /// The cluster's state before the links fail.
-  public enum InitialState: Hashable, Sendable {
+  package enum InitialState: Hashable, Sendable {
     /// The links have already failed when the cluster is bootstrapped.
     case born
     /// The given node was the leader of a fully connected cluster, and clients were idle when the
@@ -20,14 +20,14 @@ public struct ConnectivityTrial: Sendable {
     case tail(leader: Int)
 
     /// Every initial state for a cluster of `count` nodes.
-    public static func all(_ count: Int) -> [InitialState] {
+    package static func all(_ count: Int) -> [InitialState] {
       [.born]
         + (0..<count).flatMap { [.idle(leader: $0), .busy(leader: $0), .tail(leader: $0)] }
     }
   }
 
   /// The result of a trial.
-  public enum Outcome: Hashable, Sendable {
+  package enum Outcome: Hashable, Sendable {
     /// A stable leader commits entries. `timeouts` is the time from the partition to the last
     /// leader change, as a multiple of the maximum election timeout.
     case settled(timeouts: Double, elections: Int)
@@ -41,24 +41,24 @@ public struct ConnectivityTrial: Sendable {
 
   /// The time allowed from the partition to the last change of leader or term, as a multiple of the
   /// maximum election timeout.
-  public static let patience: UInt64 = 6
+  package static let patience: UInt64 = 6
   /// How long leadership must stay stable once it has settled, as a multiple of the maximum
   /// election timeout.
-  public static let watch: UInt64 = 6
+  package static let watch: UInt64 = 6
 
-  public let links: ConnectivityGraph
-  public let opening: InitialState
-  public let seed: UInt64
+  package let links: ConnectivityGraph
+  package let opening: InitialState
+  package let seed: UInt64
   private let settings = Settings.lan
 
-  public init(_ links: ConnectivityGraph, _ initialState: InitialState, seed: UInt64 = 1) {
+  package init(_ links: ConnectivityGraph, _ initialState: InitialState, seed: UInt64 = 1) {
     self.links = links
     self.opening = initialState
     self.seed = seed
   }
 
   /// Runs the trial.
-  public func run() -> Outcome {
+  package func run() -> Outcome {
     do throws(ModelCheckViolation) {
       return try simulate()
     } catch {

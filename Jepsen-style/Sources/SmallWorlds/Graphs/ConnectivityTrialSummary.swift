@@ -1,19 +1,19 @@
 /// The aggregated results of many connectivity trials.
-public struct ConnectivityTrialSummary: Sendable {
-  public private(set) var settled = 0
-  public private(set) var blocked:
+package struct ConnectivityTrialSummary: Sendable {
+  package private(set) var settled = 0
+  package private(set) var blocked:
     [(links: ConnectivityGraph, opening: ConnectivityTrial.InitialState)] = []
-  public private(set) var failures: [(trial: ConnectivityTrial, broken: ModelCheckViolation)] = []
+  package private(set) var failures: [(trial: ConnectivityTrial, broken: ModelCheckViolation)] = []
   /// The longest time until the last leader change, in units of the maximum election timeout.
-  public private(set) var slowest = 0.0
+  package private(set) var slowest = 0.0
   /// The highest number of leader changes in one trial, including those before the partition.
-  public private(set) var maxElections = 0
+  package private(set) var maxElections = 0
 
-  public init() {}
+  package init() {}
 
-  public var trials: Int { settled + blocked.count + failures.count }
+  package var trials: Int { settled + blocked.count + failures.count }
 
-  public mutating func add(_ trial: ConnectivityTrial) {
+  package mutating func add(_ trial: ConnectivityTrial) {
     switch trial.run() {
     case .settled(let timeouts, let elections):
       settled += 1
@@ -25,14 +25,14 @@ public struct ConnectivityTrialSummary: Sendable {
   }
 
   /// All undirected graphs on `count` nodes in which some component holds a majority (pitfall 42).
-  public static func connectedMajorities(_ count: Int) -> [ConnectivityGraph] {
+  package static func connectedMajorities(_ count: Int) -> [ConnectivityGraph] {
     (0..<1 << (count * (count - 1) / 2)).map { ConnectivityGraph(graph: $0, of: count) }
       .filter(\.hasConnectedMajority)
   }
 
   /// All fully connected networks of `count` nodes with one direction of one link removed (pitfall
   /// 46).
-  public static func oneWayCuts(_ count: Int) -> [ConnectivityGraph] {
+  package static func oneWayCuts(_ count: Int) -> [ConnectivityGraph] {
     (0..<count).flatMap { from in
       (0..<count).filter { $0 != from }.map { to in
         var links = ConnectivityGraph(all: count)

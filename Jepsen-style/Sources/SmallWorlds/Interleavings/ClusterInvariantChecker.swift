@@ -24,7 +24,7 @@ struct ClusterInvariantChecker {
   private var kept = PairMemoTable<Int>()
 
   /// The interned IDs of the empty commit history and the empty leader history.
-  mutating func emptyHistory() -> (committed: UInt32, elected: UInt32) {
+  mutating func emptyHistory() -> (historyID: UInt32, elected: UInt32) {
     (histories.number(of: []), leaderships.number(of: []))
   }
 
@@ -40,14 +40,14 @@ struct ClusterInvariantChecker {
     let changed = cluster.nodes[index]
     let summary = transitions.summary(changed)
     if summary.isLeader { cluster.elected = try recordLeader(summary, cluster.elected) }
-    let before = cluster.committed
-    cluster.committed = try extendHistory(cluster.committed, by: changed, transitions)
+    let before = cluster.historyID
+    cluster.historyID = try extendHistory(cluster.historyID, by: changed, transitions)
     for (other, node) in cluster.nodes.enumerated() where other != index {
       try checkLogMatching(summary, transitions.summary(node), transitions)
     }
     for (other, node) in cluster.nodes.enumerated()
-    where other == index || cluster.committed != before {
-      try checkLeaderCompleteness(node, cluster.committed, transitions)
+    where other == index || cluster.historyID != before {
+      try checkLeaderCompleteness(node, cluster.historyID, transitions)
     }
     try checkDurability(cluster, transitions)
   }
@@ -71,12 +71,12 @@ struct ClusterInvariantChecker {
 
   /// State machine safety: all nodes agree on the committed entries (§5.4.3).
   private mutating func extendHistory(
-    _ committed: UInt32, by node: UInt32, _ transitions: borrowing StateTransitionCache
+    _ historyID: UInt32, by node: UInt32, _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) -> UInt32 {
-    if let known = grown[committed, node] { return known }
+    if let known = grown[historyID, node] { return known }
     let summary = transitions.summary(node)
     let committed = transitions.lists[summary.committed]
-    var history = histories[committed]
+    var history = histories[historyID]
     for (known, entry) in zip(history, committed) where known.entry != entry {
       throw ModelCheckViolation(
         "state-machine safety: \(summary.id) has \(entry.position) committed, "
@@ -86,7 +86,7 @@ struct ClusterInvariantChecker {
       CommittedEntry(entry: $0, term: summary.term)
     }
     let number = histories.number(of: history)
-    grown[committed, node] = number
+    grown[historyID, node] = number
     return number
   }
 
@@ -109,51 +109,51 @@ struct ClusterInvariantChecker {
 
   /// Leader completeness: a leader has every entry committed in an earlier term (§5.4.3).
   private mutating func checkLeaderCompleteness(
-    _ node: UInt32, _ committed: UInt32, _ transitions: borrowing StateTransitionCache
+    _ node: UInt32, _ historyID: UInt32, _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) {
     let summary = transitions.summary(node)
     guard summary.isLeader else { return }
-    let known = complete[committed, node]
+    let known = complete[historyID, node]
     let log = transitions.lists[summary.log]
     let missing =
       known == true
       ? nil
-      : histories[committed].enumerated().first { index, committed in
-        committed.term < summary.term && (index >= log.count || log[index] != committed.entry)
+      : histories[historyID].enumerated().first { index, commit in
+        commit.term < summary.term && (index >= log.count || log[index] != commit.entry)
       }
     if let missing {
       throw ModelCheckViolation(
         "leader completeness: \(summary.id) leads \(summary.term) without "
           + "\(missing.element.entry.position)")
     }
-    if known == nil { complete[committed, node] = true }
+    if known == nil { complete[historyID, node] = true }
   }
 
   /// Durability: every committed entry is always on a majority of disks.
   private mutating func checkDurability(
     _ cluster: ModelClusterState, _ transitions: borrowing StateTransitionCache
   ) throws(ModelCheckViolation) {
-    let needed = histories[cluster.committed].count
+    let needed = histories[cluster.historyID].count
     guard needed > 0 else { return }
     var holding = 0
     for node in cluster.nodes
-    where durablePrefixLength(node, cluster.committed, transitions) == needed {
+    where durablePrefixLength(node, cluster.historyID, transitions) == needed {
       holding += 1
     }
     guard holding > cluster.nodes.count / 2 else {
       throw ModelCheckViolation(
         "durable ≥ acknowledged: only \(holding) of \(cluster.nodes.count) disks hold "
-          + "\(histories[cluster.committed].last.map { "\($0.entry.position)" } ?? "")")
+          + "\(histories[cluster.historyID].last.map { "\($0.entry.position)" } ?? "")")
     }
   }
 
   private mutating func durablePrefixLength(
-    _ node: UInt32, _ committed: UInt32, _ transitions: borrowing StateTransitionCache
+    _ node: UInt32, _ historyID: UInt32, _ transitions: borrowing StateTransitionCache
   ) -> Int {
-    if let known = kept[committed, node] { return known }
+    if let known = kept[historyID, node] { return known }
     let stored = transitions.lists[transitions.summary(node).stored]
-    let count = zip(histories[committed], stored).prefix { $0.entry == $1 }.count
-    kept[committed, node] = count
+    let count = zip(histories[historyID], stored).prefix { $0.entry == $1 }.count
+    kept[historyID, node] = count
     return count
   }
 }

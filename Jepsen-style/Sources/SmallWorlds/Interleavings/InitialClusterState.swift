@@ -1,6 +1,6 @@
 /// The cluster state from which model checking starts. Starting after an election leaves more of
 /// the search depth for exploring failures.
-public enum InitialClusterState: String, CaseIterable, Sendable {
+package enum InitialClusterState: String, CaseIterable, Sendable {
   /// Three empty logs, no leader.
   case born
   /// Node 1 leads, and all logs are up to date.

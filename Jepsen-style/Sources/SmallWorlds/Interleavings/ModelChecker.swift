@@ -8,27 +8,27 @@ internal import RaftTypes
 /// Clocks advance independently and messages arrive in any order, so the verified properties do not
 /// rely on synchronized clocks or ordered delivery. The nodes of a new cluster are interchangeable.
 /// To skip equivalent executions, node 1 always acts first, and node 2 acts before node 3.
-public struct ModelChecker {
+package struct ModelChecker {
   /// The statistics and result of a search.
-  public struct Report: Sendable {
+  package struct Report: Sendable {
     /// The number of distinct cluster states. `machines` counts distinct node states.
-    public fileprivate(set) var states = 0
-    public fileprivate(set) var machines = 0
+    package fileprivate(set) var states = 0
+    package fileprivate(set) var machines = 0
     /// The number of actions that the search tried, including those that reached no new state.
-    public fileprivate(set) var actions = 0
+    package fileprivate(set) var actions = 0
     /// The depth to which all executions were explored.
-    public fileprivate(set) var depth = 0
+    package fileprivate(set) var depth = 0
     /// The number of new states at each depth.
-    public fileprivate(set) var layers: [Int] = []
+    package fileprivate(set) var layers: [Int] = []
     /// The highest number of entries committed in any execution. `maxLeaderships` is the highest number
     /// of terms with a leader in any execution.
-    public fileprivate(set) var maxCommitted = 0
-    public fileprivate(set) var maxLeaderships = 0
+    package fileprivate(set) var maxCommitted = 0
+    package fileprivate(set) var maxLeaderships = 0
     /// Whether the state space was exhausted before the depth limit.
-    public fileprivate(set) var isExhausted = false
+    package fileprivate(set) var isExhausted = false
     /// The violated invariant, if any. `trace` lists the actions that lead to it.
-    public fileprivate(set) var broken: ModelCheckViolation?
-    public fileprivate(set) var trace: [String] = []
+    package fileprivate(set) var broken: ModelCheckViolation?
+    package fileprivate(set) var trace: [String] = []
   }
 
   private struct FrontierState {
@@ -51,7 +51,7 @@ public struct ModelChecker {
   private let bootstrapState: ModelClusterState
   private var report = Report()
 
-  public init(
+  package init(
     _ initialState: InitialClusterState = .born, _ bounds: SearchBounds = SearchBounds(),
     plant: InjectedBug? = nil
   ) {
@@ -60,7 +60,7 @@ public struct ModelChecker {
     let settings = Self.settings
     transitions = StateTransitionCache(settings)
     let genesis = ModelClusterBootstrap.genesis(3)
-    let (committed, elected) = invariants.emptyHistory()
+    let (historyID, elected) = invariants.emptyHistory()
     var nodes: [UInt32] = []
     for id in ModelClusterBootstrap.ids(3) {
       var node = ModelNode(
@@ -69,7 +69,7 @@ public struct ModelChecker {
       _ = try? transitions.skipStartupDelay(&node)
       nodes.append(transitions.number(of: node))
     }
-    bootstrapState = ModelClusterState(nodes: nodes, committed: committed, elected: elected)
+    bootstrapState = ModelClusterState(nodes: nodes, historyID: historyID, elected: elected)
   }
 
   // Use few heartbeats per election timeout, because each adds an action to the search.
@@ -81,7 +81,7 @@ public struct ModelChecker {
 
   /// Runs the search.
   /// - Parameter progress: Called after each completed depth.
-  public mutating func run(progress: (Report) -> Void = { _ in }) -> Report {
+  package mutating func run(progress: (Report) -> Void = { _ in }) -> Report {
     do throws(ModelCheckViolation) {
       var layer = [try root()]
       seen.insert(layer[0].cluster.fingerprint)

@@ -7,7 +7,7 @@ struct ModelClusterState {
   var inFlight: [UInt32] = []
   var usage = ConsumedSearchBudget()
   /// The `InternTable` ID of the list of all entries ever committed.
-  var committed: UInt32
+  var historyID: UInt32
   /// The `InternTable` ID of the list that records the leader of each term.
   var elected: UInt32
 
@@ -27,7 +27,7 @@ struct ModelClusterState {
   var fingerprint: UInt64 {
     var hash = usage.packed &+ 0x9e37_79b9_7f4a_7c15
     for number in nodes { hash = Self.mix(hash, number) }
-    hash = Self.mix(hash, committed)
+    hash = Self.mix(hash, historyID)
     hash = Self.mix(hash, elected)
     for number in inFlight { hash = Self.mix(hash, number) }
     return hash

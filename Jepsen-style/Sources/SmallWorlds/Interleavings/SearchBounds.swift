@@ -2,21 +2,21 @@
 ///
 /// Message loss needs no action: a lost message is one that is not delivered within the depth
 /// limit.
-public struct SearchBounds: Hashable, Sendable {
+package struct SearchBounds: Hashable, Sendable {
   /// The maximum number of timer expirations (elections and heartbeats).
-  public var expiries = 2
+  package var expiries = 2
   /// The maximum number of times that a node stops waiting for a silent leader and may vote again.
-  public var lingers = 1
-  public var restarts = 1
+  package var lingers = 1
+  package var restarts = 1
   /// The maximum number of duplicated messages.
-  public var copies = 1
-  public var proposals = 2
+  package var copies = 1
+  package var proposals = 2
   /// The maximum number of actions in one execution.
-  public var depth = 12
+  package var depth = 12
   /// The maximum number of distinct states. Each takes about 250 bytes.
-  public var states = 4_000_000
+  package var states = 4_000_000
 
-  public init() {}
+  package init() {}
 }
 
 /// How much of each search bound an execution has used.

@@ -1,6 +1,6 @@
 /// A deliberate bug, injected by altering the Raft core's inputs or outputs, to verify that the
 /// model checker detects it.
-public enum InjectedBug: String, CaseIterable, Sendable {
+package enum InjectedBug: String, CaseIterable, Sendable {
   /// Messages are sent before the hard state that they depend on is durable (pitfall 2).
   case voteBeforeBallot
   /// A log write is reported as durable as soon as it starts (pitfall 4).

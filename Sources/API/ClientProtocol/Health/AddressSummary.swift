@@ -36,7 +36,7 @@ package struct AddressSummary: Hashable, Sendable {
   package static func readList(from reader: inout ByteReader) throws(BinaryDecodingError) -> [Self]
   {
     var list: [Self] = []
-    for _ in 0..<(try reader.readCount(limit: Limits.services)) {
+    for _ in 0..<(try reader.readCount(limit: ServiceAddress.maxCount)) {
       var item = Self()
       item.address = try reader.readText(limit: Limits.name)
       item.name = try reader.readText(limit: Limits.name)

@@ -2,10 +2,10 @@ package import BinaryCodec
 
 /// A problem that a node reports about itself. Programs read only the code.
 package struct NodeCondition: Hashable, Sendable {
-  package let code: HealthCode
+  package var code: HealthCode
   /// The evidence, for people. It completes a sentence that starts with the node's name. Every user
   /// can read it, so it must not contain a key, a value, a user name or the path of a health check.
-  package let message: String
+  package var message: String
 
   package init(_ code: HealthCode, _ message: String) {
     (self.code, self.message) = (code, message)
@@ -32,7 +32,7 @@ extension NodeStatus {
   /// Whether the node is reachable and its disk can store log entries.
   package var canStore: Bool { reachable && !has(.diskFull) && !has(.diskHung) && !has(.filesLost) }
 
-  var refusesClients: Bool { has(.certificateInvalid) || has(.clientsClosed) }
+  package var refusesClients: Bool { has(.certificateInvalid) || has(.clientsClosed) }
 
   package var isOutOfSpace: Bool { has(.diskFull) || has(.memoryFull) }
 

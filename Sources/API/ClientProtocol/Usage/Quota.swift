@@ -1,6 +1,6 @@
 public import BinaryCodec
 
-/// Limits on the keys under a prefix. Requires feature level 6.
+/// Limits on the keys under a prefix.
 public struct Quota: Hashable, Sendable {
   public var prefix: Bytes
   /// The bytes of keys and values, including their retained history.

@@ -173,6 +173,6 @@ extension ClientError {
   fileprivate static func cannotVerify(because cause: ClientError) -> ClientError {
     ClientError(
       cause.code, "cannot verify the credentials: \(cause.message)", outcome: .notApplied,
-      retryable: true, leader: cause.leader, cause: cause.cause)
+      retryable: true, leader: cause.leader, cause: cause.cause ?? .credentialsUnverified)
   }
 }

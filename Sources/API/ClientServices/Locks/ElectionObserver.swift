@@ -69,7 +69,7 @@ package final class ElectionObserver {
         let page = try reply.body.page()
         candidates = try LockQueueIndex(queue, page)
         let query = WatchQuery(range: queue.query.range, from: page.readRevision.next)
-        watch = WatchSubscription(.watch(query), options, minIndex: reply.stamp.index, in: context)
+        watch = WatchSubscription(.watch(query), options, minIndex: reply.header.index, in: context)
         guard let change = change(at: page.readRevision) else { return next(consumer) }
         consumer(.changes([change]))
       } catch {

@@ -56,7 +56,7 @@ package final class ClientRequestDispatcher {
     let inspector = ReplyHandler { [self] reply in
       guard !isSpuriousDenial(reply.body, for: caller) else {
         return receiver.deliver(
-          ClientReply(stamp: reply.stamp, body: .failed(.usersNotLoaded)), tag: tag)
+          ClientReply(header: reply.header, body: .failed(.usersNotLoaded)), tag: tag)
       }
       if let audit, let event = AuditEvent(call, reply.body) { audit.record(event) }
       receiver.deliver(reply, tag: tag)
@@ -75,7 +75,7 @@ package final class ClientRequestDispatcher {
   ) {
     let handler = ReplyHandler { reply in
       if case .failed(let error) = reply.body { return completion(.failure(error)) }
-      completion(.success(reply.stamp))
+      completion(.success(reply.header))
     }
     submit(
       .examine(.keys([]), consistency), as: .cluster,

@@ -152,7 +152,7 @@ package final class RequestContext {
     guard !isEnded else { return }
     let remaining = deadline == .distantFuture ? timeout : min(timeout, deadline.since(now))
     guard remaining.nanoseconds > 0 else {
-      return completion(ClientReply(stamp: header, body: .failed(.deadlineExceeded)))
+      return completion(ClientReply(header: header, body: .failed(.deadlineExceeded)))
     }
     services.pendingCalls += 1
     let call = PendingCall(of: self, completion)
@@ -185,7 +185,7 @@ package final class RequestContext {
     func deliver(_ reply: ClientReply, tag: UInt64) {
       context.services.pendingCalls -= 1
       guard !context.isEnded else { return }
-      context.lastHeader = reply.stamp
+      context.lastHeader = reply.header
       context.remove(self)?(reply)
     }
   }

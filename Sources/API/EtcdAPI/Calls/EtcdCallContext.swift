@@ -142,8 +142,8 @@ struct EtcdCallContext {
   /// - Parameter revision: Defaults to the revision in the reply's header.
   func header(of reply: ClientReply, at revision: Revision? = nil) -> EtcdResponseHeader {
     var header = header
-    header.revision = revision ?? reply.stamp.revision
-    header.term = max(header.term, reply.stamp.term)
+    header.revision = revision ?? reply.header.revision
+    header.term = max(header.term, reply.header.term)
     return header
   }
 

@@ -1,5 +1,6 @@
 internal import ClientConnections
 internal import ClientServices
+internal import HTTP2Transport
 
 /// The graceful shutdown of RFC 9113, section 6.8.
 extension GRPCConnection: DrainableConnection {

@@ -1,6 +1,7 @@
 internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
+internal import HTTP2Transport
 internal import LoopEnvironment
 internal import NIOCore
 
@@ -219,7 +220,7 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   func start(_ stream: GRPCStream) {
     guard isBackedUp || !blocked.isEmpty else { return stream.start() }
     // Canceled streams are not removed from the queue eagerly, so compact it when it grows.
-    if blocked.count > 2 * Limits.streams {
+    if blocked.count > 2 * HTTP2Limits.streams {
       blocked = CircularBuffer(blocked.filter { streams[$0] != nil })
     }
     blocked.append(stream.id)
@@ -235,7 +236,9 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   }
 
   private func openWindow() {
-    guard received > Limits.connectionWindow / 8, waitingBytes < Limits.waitingBytes else { return }
+    guard received > HTTP2Limits.connectionWindow / 8, waitingBytes < Limits.waitingBytes else {
+      return
+    }
     session.consume(received)
     received = 0
     scheduleFlush()

@@ -1,3 +1,5 @@
+internal import HTTP2Transport
+
 /// The headers and trailers of gRPC responses.
 enum GRPCHeaders {
   private static let responseFields = [(":status", "200"), ("content-type", "application/grpc")]

@@ -1,6 +1,7 @@
 internal import BinaryCodec
 internal import ClientConnections
 internal import ClientServices
+internal import HTTP2Transport
 
 /// The HTTP/2 stream that carries one gRPC call.
 final class GRPCStream: RPCResponseSink {
@@ -135,7 +136,7 @@ final class GRPCStream: RPCResponseSink {
       waitingBytes = requestBytes
       connection.start(self)
       if waitingBytes > 0 { _ = accountForInput(waitingBytes) }
-    } else if received > Limits.streamWindow / 8 {
+    } else if received > HTTP2Limits.streamWindow / 8 {
       connection.consume(received, on: id)
       received = 0
     }

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import HTTP2Transport
 internal import NIOCore
 
 /// The send queue for a gRPC stream's large responses. Smaller responses that follow a large one

@@ -86,7 +86,8 @@ extension ClientConnection {
       return HTTPRejection(.badRequest("this port speaks plain HTTP, not TLS: use http://"))
     }
     guard server.security?.allowsPlaintext == false, !isEncrypted else { return nil }
-    return HTTPRejection(.badRequest("this port speaks TLS, not plain HTTP: use https://"))
+    return HTTPRejection(
+      .badRequest("this port speaks TLS, not plain HTTP: use https://", cause: .tlsRequired))
   }
 
   private func decode(_ bytes: inout ByteBuffer) {

@@ -61,7 +61,7 @@ extension ClientConnection {
       this node requires a client certificate issued to a user (tls.ask); pass one with --cert \
       and --key
       """
-    return HTTPRejection(.badRequest(message), status: 403)
+    return HTTPRejection(.badRequest(message, cause: .tlsRejected), status: 403)
   }
 
   /// Returns the role to check before the body grows to `size`, once it is no longer small.

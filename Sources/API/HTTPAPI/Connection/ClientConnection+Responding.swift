@@ -3,6 +3,8 @@ internal import ClientProtocol
 internal import NIOCore
 
 extension ClientConnection {
+  static let tlsHandlerName = "tls"
+
   func deliver(_ reply: ClientReply, tag: UInt64) {
     guard server.largeMessages.isLarge(reply) else { return deliverNow(reply, tag: tag) }
     let account = exchanges[offset: Int(tag - firstTag)].buffered.account
@@ -259,7 +261,7 @@ extension ClientConnection {
 
   /// Closes below the TLS handler, which would wait for the client's close_notify.
   func closeSocket() {
-    let tls = try? context?.pipeline.syncOperations.context(name: TLSDetector.handlerName)
+    let tls = try? context?.pipeline.syncOperations.context(name: Self.tlsHandlerName)
     (tls ?? context)?.close(promise: nil)
   }
 }

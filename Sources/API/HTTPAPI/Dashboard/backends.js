@@ -37,11 +37,7 @@ export async function setWeight(name, endpoint, weight) {
       if (weight === 0 && !old.endsWith("=0")) one.drained = [...one.drained ?? [], old];
       one.backends = one.backends.map((text) => (matches(text) ? `${endpoint}=${weight}` : text));
     }
-    await post(`v1/addresses?if_version=${version}`, definition).catch((error) => {
-      // Below feature level 5, there are neither versions nor saved weights.
-      if (!error.message.includes("parameter 'if_version'")) throw error;
-      return post("v1/addresses", { ...definition, drained: undefined });
-    });
+    await post(`v1/addresses?if_version=${version}`, definition);
   }
   if (!isFound) throw new Error(`${endpoint} is no longer a backend of ${name}`);
 }

@@ -225,3 +225,10 @@ extension ClientListeners {
     return .andAllComplete(stopped + [onAllServers { $0.begin(phase, scope, clock) }], on: loop)
   }
 }
+
+/// The connections that a drain covers.
+package enum DrainScope: Sendable {
+  case virtualAddress
+  /// The node is stopping, so the listeners close for good.
+  case all
+}

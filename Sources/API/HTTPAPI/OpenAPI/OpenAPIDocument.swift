@@ -1,6 +1,8 @@
+internal import AdminJSON
 internal import CWebFiles
 internal import ClientProtocol
 internal import ClientServices
+internal import ClusterHealth
 internal import JSONText
 
 /// Generates the OpenAPI 3.1 document from a route table and `schemas.json`.
@@ -28,11 +30,16 @@ struct OpenAPIDocument {
 
   init(source text: [UInt8] = Self.schemas) throws(OpenAPIError) {
     do { source = try JSONTree(parsing: text) } catch { throw OpenAPIError("\(error)") }
-    let process: JSONTree = .object(
-      NodeInfoField.all.map { ("\($0.name)?", .string($0.kind.rawValue)) })
+    let records: [(String, JSONSchema)] = [
+      ("Node", NodeStatus.objectSchema), ("Cluster", ClusterStatus.objectSchema),
+      ("Assessment", StopCheck.objectSchema), ("VIPHolder", VirtualAddressStatus.objectSchema),
+      ("VIPStatus", VIPReport.objectSchema), ("VIPConflict", VIPReport.Conflict.objectSchema),
+      ("HostCheck", HostCheck.objectSchema),
+    ]
     notation = SchemaShorthandExpander(
       requests: .object(try source.require("requests").members + AddressSchemas.all),
-      responses: .object(try source.require("responses").members + [("NodeProcess", process)]))
+      responses: .object(
+        try source.require("responses").members + records.map { ($0, $1.shorthand) }))
   }
 
   /// Generates the OpenAPI document. Throws if a route, parameter or type is missing from
@@ -179,5 +186,18 @@ extension JSONTree {
   fileprivate func require(_ name: String) throws(OpenAPIError) -> JSONTree {
     guard let value = self[name] else { throw OpenAPIError("add an entry for \"\(name)\"") }
     return value
+  }
+}
+
+extension JSONSchema {
+  /// The type in the notation of `schemas.json`.
+  fileprivate var shorthand: JSONTree {
+    switch self {
+    case .named(let name): .string(name)
+    case .nullable(.named(let name)): .string(name + "|null")
+    case .nullable: preconditionFailure("JSONSchema: only a named type can be null")
+    case .array(let element): .array([element.shorthand])
+    case .object(let members): .object(members.map { ($0, $1.shorthand) })
+    }
   }
 }

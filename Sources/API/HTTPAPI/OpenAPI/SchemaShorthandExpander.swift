@@ -1,4 +1,5 @@
 internal import ClientProtocol
+internal import ClusterHealth
 
 /// Expands the shorthand of `schemas.json` to JSON Schema.
 ///

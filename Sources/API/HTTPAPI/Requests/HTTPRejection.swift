@@ -67,7 +67,8 @@ extension ClientError {
   static func noSuchRoute(_ suggestion: String?) -> ClientError {
     let hint = suggestion.map { "did you mean \($0)?" } ?? "GET / lists all routes"
     return ClientError(
-      .notFound, "there is no such path; \(hint)", outcome: .notApplied, retryable: false)
+      .notFound, "there is no such path; \(hint)", outcome: .notApplied, retryable: false,
+      cause: .unknownRoute)
   }
 
   static func noSuchMethod(_ method: String, _ allow: String) -> ClientError {

@@ -104,6 +104,7 @@ extension JSONWriter {
     member("message", error.message)
     member("outcome", error.outcome.rawValue)
     member("retryable", error.retryable)
+    if let cause = error.cause { member("cause", cause.rawValue) }
     if let leader = error.leader {
       name("leader")
       beginObject()

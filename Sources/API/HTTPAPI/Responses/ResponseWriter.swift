@@ -24,7 +24,7 @@ struct ResponseWriter {
     _ reply: ClientReply, as renderer: ReplyRenderer, _ delivery: DeliveryOptions,
     into out: inout ByteBuffer
   ) -> Int {
-    write(reply.stamp, delivery, into: &out) { response throws(ClientError) in
+    write(reply.header, delivery, into: &out) { response throws(ClientError) in
       if case .failed(let error) = reply.body { throw error }
       try renderer.render(reply.body, &response)
     }

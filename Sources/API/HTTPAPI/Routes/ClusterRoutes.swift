@@ -1,5 +1,6 @@
 internal import ClientProtocol
 internal import ClientServices
+internal import ClusterHealth
 internal import JSONText
 internal import RaftTypes
 

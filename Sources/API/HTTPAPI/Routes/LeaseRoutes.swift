@@ -83,8 +83,7 @@ enum LeaseRoutes {
     ) { request, _ throws(ClientError) in
       let ago = try request.parameters.number(.sentAgo) ?? 0
       // Ignore the `Idempotency-Key` header if it repeats the idempotency key named in the URL
-      // path. This request is idempotent without the header, and below feature level 4 the store
-      // would record the same key twice.
+      // path. This request is idempotent without the header.
       if request.fields.options?.idempotencyKey == request.key {
         request.fields.options?.idempotencyKey = nil
       }

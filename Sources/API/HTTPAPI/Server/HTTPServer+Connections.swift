@@ -93,7 +93,18 @@ extension HTTPServer {
       let connection = ClientConnection(self, listener, permit, from: channel.remoteAddress)
       connection.rejectionReason = connectionRejection?(channel)
       if let security {
-        try channel.pipeline.syncOperations.addHandler(TLSDetector(security, connection))
+        // The connection itself decides whether plaintext is allowed.
+        let detector = TLSDetector(reading: 1) { isTLS, _, insert in
+          guard isTLS else { return true }
+          connection.isEncrypted = true
+          let handler = security.makeTLSHandler(
+            named: ClientConnection.tlsHandlerName, isPreferred: connection.permit.isPreferred,
+            onQueueChange: connection.handshakeQueueChanged)
+          if (try? insert(handler)) != nil { return true }
+          channel.close(promise: nil)
+          return false
+        }
+        try channel.pipeline.syncOperations.addHandler(detector)
       }
       try channel.pipeline.syncOperations.addHandler(connection)
     } catch {

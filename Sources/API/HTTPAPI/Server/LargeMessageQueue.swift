@@ -43,7 +43,7 @@ final class LargeMessageQueue {
       if case .range(let page) = reply.body { page.items.count * KeyValue.overhead } else { 0 }
     guard !isPaused || charge.admits(size) else {
       let error = HTTPRejection.tooManyResponseBytes.error
-      return deliver(ClientReply(stamp: reply.stamp, body: .failed(error)))
+      return deliver(ClientReply(header: reply.header, body: .failed(error)))
     }
     charge.amount = size
     submit(for: account) {

@@ -47,7 +47,7 @@ final class AsyncOperationResponder<Value: Sendable>: StreamingResponseSource {
         connection.receive(.complete(.rejection(redirect)))
       case .failure(let error): connection.receive(.complete(.rejection(HTTPRejection(error))))
       case .success(let value):
-        let reply = ClientReply(stamp: context.header, body: .progress(context.header.revision))
+        let reply = ClientReply(header: context.header, body: .progress(context.header.revision))
         let renderer = ReplyRenderer(.other) { _, response throws(ClientError) in
           try render(value, &response)
         }

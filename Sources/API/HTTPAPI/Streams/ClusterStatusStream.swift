@@ -63,7 +63,7 @@ final class ClusterStatusStream: StreamingResponseSource {
     self.connection = nil
     let event: Bytes = Array("data: ".utf8)[...] + json.bytes + "\n\n".utf8
     guard isFirst else { return connection.receive(.more(event)) }
-    var head = ResponseHead(header: reply.stamp)
+    var head = ResponseHead(header: reply.header)
     head.content = .events
     connection.receive(.begin(head, length: nil, event))
   }

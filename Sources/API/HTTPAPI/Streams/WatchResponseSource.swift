@@ -64,7 +64,7 @@ final class WatchResponseSource: StreamingResponseSource {
         let header = ReplyHeader(
           node: own.node, term: own.term, index: own.index, revision: min(own.revision, after))
         connection.receive(
-          self.chunk(of: .reply(ClientReply(stamp: header, body: .progress(after)))))
+          self.chunk(of: .reply(ClientReply(header: header, body: .progress(after)))))
       }
     }
   }
@@ -74,7 +74,7 @@ final class WatchResponseSource: StreamingResponseSource {
     case (.reply(let reply), .once(let renderer)): return .complete(.reply(reply, renderer))
     case (.reply(let reply), .lines(let renderer)):
       do throws(ClientError) {
-        return renderer.chunk(try renderer.line(of: reply), reply.stamp, hasStarted: &hasStarted)
+        return renderer.chunk(try renderer.line(of: reply), reply.header, hasStarted: &hasStarted)
       } catch {
         return renderer.end(error, hasStarted: hasStarted)
       }

@@ -8,7 +8,7 @@ extension HTTPReply {
 }
 
 /// Parses the API's JSON error body:
-/// `{"error":{"code","message","outcome","retryable","leader":{…}}}`.
+/// `{"error":{"code","message","outcome","retryable","cause","leader":{…}}}`.
 enum ErrorReplyParser {
   /// Returns nil if `body` is not an error document.
   static func read(_ body: [UInt8]) -> ClientError? {
@@ -32,6 +32,7 @@ enum ErrorReplyParser {
     var message = ""
     var outcome = ""
     var retryable = false
+    var cause: String?
     var leader: LeaderHint?
     try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
       switch name {
@@ -39,6 +40,7 @@ enum ErrorReplyParser {
       case "message": message = try scanner.readString()
       case "outcome": outcome = try scanner.readString()
       case "retryable": retryable = try scanner.readBool()
+      case "cause": cause = try scanner.readString()
       case "leader": leader = try leaderHint(&scanner)
       default: return false
       }
@@ -50,7 +52,8 @@ enum ErrorReplyParser {
     return ClientError(
       errorCode, message.isEmpty ? "refused: \(code)" : message,
       outcome: ClientError.Outcome(rawValue: outcome) ?? .unknown, retryable: retryable,
-      leader: leader, cause: ClientError.Cause(decoding: message, code: errorCode))
+      leader: leader,
+      cause: cause.map(ClientError.Cause.init) ?? .init(releasedMessage: message, code: errorCode))
   }
 
   private static func leaderHint(_ scanner: inout JSONScanner) throws(JSONError) -> LeaderHint? {

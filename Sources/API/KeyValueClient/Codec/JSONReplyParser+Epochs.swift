@@ -1,3 +1,4 @@
+internal import AdminJSON
 internal import ClientProtocol
 internal import JSONText
 internal import RaftTypes
@@ -43,7 +44,7 @@ extension JSONReplyParser {
     var (found, id): (ClusterID?, UInt64?)
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
-      case "cluster": found = try clusterID(&scanner)
+      case "cluster": found = try ClusterID.readJSON(from: &scanner)
       case "epoch_id": id = try scanner.readUInt64()
       default: return try rest(name, &scanner)
       }

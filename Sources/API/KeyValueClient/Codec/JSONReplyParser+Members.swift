@@ -1,3 +1,4 @@
+internal import AdminJSON
 internal import ClientProtocol
 internal import JSONText
 internal import RaftTypes
@@ -16,7 +17,7 @@ extension JSONReplyParser {
         while try scanner.nextElement() { found.append(try member(&scanner)) }
       case "joint": isJoint = try scanner.readBool()
       case "committed": isCommitted = try scanner.readBool()
-      case "leader": leader = try optionalNode(&scanner)
+      case "leader": leader = try NodeID?.readJSON(from: &scanner)
       default: return false
       }
       return true
@@ -44,7 +45,7 @@ extension JSONReplyParser {
       case "client": client = try scanner.readString()
       case "disk": disk = try incarnation(&scanner)
       case "lag": lag = try scanner.readUInt64()
-      case "replaces": replaces = try optionalNode(&scanner)
+      case "replaces": replaces = try NodeID?.readJSON(from: &scanner)
       default: return false
       }
       return true
@@ -70,9 +71,10 @@ extension JSONReplyParser {
       case "leader":
         hasLeader = try !scanner.readNull()
         return !hasLeader
-      case "node": status = try node(&scanner)
+      case "node": status = try NodeStatus.readJSON(from: &scanner)
       case "disk": disk = try incarnation(&scanner)
-      case "cluster": cluster = try scanner.readNull() ? nil : try clusterID(&scanner)
+      case "cluster":
+        cluster = try scanner.readNull() ? nil : try ClusterID.readJSON(from: &scanner)
       default: return false
       }
       return true

@@ -1,4 +1,5 @@
 internal import AddressDefinition
+internal import AdminJSON
 internal import ClientProtocol
 internal import JSONText
 internal import RaftTypes
@@ -28,7 +29,7 @@ extension JSONReplyParser {
       case "address": entry.address = try scanner.readString()
       case "name": entry.name = try scanner.readString()
       case "policy": entry.policy = ServiceAddress.Policy(rawValue: try scanner.readString())
-      case "holder": entry.holder = try optionalNode(&scanner)
+      case "holder": entry.holder = try NodeID?.readJSON(from: &scanner)
       case "since_ms": entry.since = try optionalNumber(&scanner).map { LogTime(milliseconds: $0) }
       case "reason": entry.reason = try optionalText(&scanner).flatMap(AssignmentReason.init)
       case "pin": entry.pin = AddressPinState(rawValue: try scanner.readString()) ?? .unconfirmed

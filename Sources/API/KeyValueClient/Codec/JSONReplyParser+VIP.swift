@@ -4,33 +4,6 @@ internal import JSONText
 internal import RaftTypes
 
 extension JSONReplyParser {
-  /// Parses the response to `GET /v1/vip`.
-  static func addressReport(_ scanner: inout JSONScanner) throws(JSONError) -> VIPReport {
-    var report = VIPReport()
-    try members(&scanner) { name, scanner throws(JSONError) in
-      switch name {
-      // A newer server may report a virtual IP mode or fencing mechanism (`tier`) that this client
-      // does not know. Both map to `.none`.
-      case "mode": report.mode = VIPReport.Mode(rawValue: try scanner.readString()) ?? .none
-      case "endpoints":
-        try scanner.beginArray()
-        while try scanner.nextElement() { report.endpoints.append(try scanner.readString()) }
-      case "interface": report.interface = try optionalText(&scanner)
-      case "tier": report.tier = FencingTier(rawValue: try scanner.readString()) ?? .none
-      case "remark": report.remark = try scanner.readString()
-      case "hardware": report.hardware = try optionalText(&scanner)
-      case "held_term": report.heldTerm = try optionalNumber(&scanner).map { Term($0) }
-      case "lease_left_ms": report.leaseLeftMilliseconds = try optionalNumber(&scanner)
-      case "announced_ms_ago": report.announcedMillisecondsAgo = try optionalNumber(&scanner)
-      case "conflicts": report.conflicts = try scanner.readUInt64()
-      case "last_conflict": report.lastConflict = try conflict(&scanner)
-      default: return false
-      }
-      return true
-    }
-    return report
-  }
-
   /// Parses the response to `GET /v1/vip/history`.
   static func addressClaims(
     _ scanner: inout JSONScanner
@@ -72,22 +45,6 @@ extension JSONReplyParser {
       heldAt: held, releasedAt: released)
     entry.downtime = downtime
     return entry
-  }
-
-  private static func conflict(
-    _ scanner: inout JSONScanner
-  ) throws(JSONError) -> VIPReport.Conflict? {
-    if try scanner.readNull() { return nil }
-    var conflict = VIPReport.Conflict(hardware: "", millisecondsAgo: 0)
-    try members(&scanner) { name, scanner throws(JSONError) in
-      switch name {
-      case "hardware": conflict.hardware = try scanner.readString()
-      case "ms_ago": conflict.millisecondsAgo = try scanner.readUInt64()
-      default: return false
-      }
-      return true
-    }
-    return conflict
   }
 
   static func optionalText(_ scanner: inout JSONScanner) throws(JSONError) -> String? {

@@ -1,3 +1,4 @@
+internal import AdminJSON
 public import ClientProtocol
 internal import JSONText
 public import RaftTypes
@@ -68,7 +69,7 @@ extension KeyValueClient {
         var level: FeatureLevel?
         try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           guard name == "level" else { return false }
-          level = try JSONReplyParser.level(&scanner)
+          level = try FeatureLevel.readJSON(from: &scanner)
           return true
         }
         return try JSONReplyParser.required(level, "level")
@@ -97,7 +98,7 @@ extension KeyValueClient {
   /// Returns the cluster status together with the raw JSON response.
   package func statusDocument() async throws(ClientError) -> (ClusterStatus, [UInt8]) {
     let (status, body) = try await read(
-      HTTPRequest(.get, "/v1/cluster"), JSONReplyParser.clusterStatus)
+      HTTPRequest(.get, "/v1/cluster"), ClusterStatus.readJSON)
     // Such a status has no conditions, and would look healthy.
     guard status.newestLevel >= .oldestLive else {
       throw .badRequest(

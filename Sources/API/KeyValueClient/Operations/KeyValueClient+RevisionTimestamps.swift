@@ -1,3 +1,4 @@
+internal import AdminJSON
 public import ClientProtocol
 internal import JSONText
 public import RaftTypes
@@ -46,6 +47,8 @@ extension KeyValueClient {
   package func hostChecks() async throws(ClientError) -> [HostCheck] {
     var request = HTTPRequest(.get, "/v1/status/checks")
     request.takesTimeout = false
-    return try await read(request, JSONReplyParser.hostChecks).0
+    return try await read(request) { scanner throws(JSONError) in
+      try JSONReplyParser.member("checks", &scanner, [HostCheck].readJSON)
+    }.0
   }
 }

@@ -1,3 +1,4 @@
+internal import AdminJSON
 public import ClientProtocol
 internal import JSONText
 
@@ -41,7 +42,7 @@ extension KeyValueClient {
 
   private static func address(_ reply: HTTPReply) throws(ReplyDecodingError) -> VIPReport {
     try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
-      try JSONReplyParser.addressReport(&scanner)
+      try VIPReport.readJSON(from: &scanner)
     }
   }
 }

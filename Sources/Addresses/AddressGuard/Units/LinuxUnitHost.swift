@@ -2,6 +2,7 @@ import Determinism
 import Glibc
 import GuardProtocol
 import LinuxNetwork
+internal import ProcessSupport
 import UnitSupervision
 
 /// Carries out the requests of `UnitSupervisor`, and keeps the drop-ins and the kill script in step

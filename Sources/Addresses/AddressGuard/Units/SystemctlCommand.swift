@@ -2,6 +2,7 @@ import ChildProcesses
 import Determinism
 import Glibc
 import LinuxNetwork
+internal import ProcessSupport
 
 /// A run of systemctl that is polled, never waited for.
 final class SystemctlCommand {

@@ -3,6 +3,7 @@ import Determinism
 import Glibc
 import GuardProtocol
 import LinuxNetwork
+internal import ProcessSupport
 import UnitSupervision
 
 /// The event loop of `vipguard --hold`, which drives a `UnitSupervisor`.

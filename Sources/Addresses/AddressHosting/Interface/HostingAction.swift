@@ -1,9 +1,9 @@
+package import AddressOwnership
 package import ClientProtocol
 package import Determinism
 package import GuardProtocol
 package import NetworkTypes
 package import RaftTypes
-package import VirtualIP
 
 /// Work that a `HostReconciler` requests. The numbers identify channels and tasks.
 package enum HostingAction: Hashable, Sendable {

@@ -1,9 +1,9 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import GuardProtocol
 internal import NetworkTypes
 internal import RaftTypes
-internal import VirtualIP
 
 // Invariant: a unit is pinned only while its address is. It is pinned last, and unpinned or
 // released first, so after a crash vipguard's record leads to everything that outlives a lease.

@@ -1,9 +1,9 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import GuardProtocol
 internal import NetworkTypes
 internal import RaftTypes
-internal import VirtualIP
 
 /// One service address on this host. Inputs only record facts; `reconcile` derives the actions.
 ///
@@ -329,7 +329,7 @@ struct HostedAddress: Sendable {
     {
       penalty = (ServiceHealth(.failing, failure), context.now + stopTimeout + Limits.unitPenalty)
     }
-    // The leader can recall the address before the supervisor reports the end of a failed unit.
+    // The leader can revoke the address before the supervisor reports the end of a failed unit.
     if penalty == nil, let activity = unit?.activity(at: context.now), activity.status == .isFalse {
       penalty = (ServiceHealth(.unable, activity.reason), context.now + Limits.unitPenalty)
     }

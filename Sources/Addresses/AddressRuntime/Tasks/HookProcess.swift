@@ -2,6 +2,7 @@ package import ChildProcesses
 package import Determinism
 package import NIOCore
 internal import NodeRuntime
+internal import ProcessSupport
 
 /// A child process that runs an operator-supplied program. The event loop monitors it without
 /// blocking.

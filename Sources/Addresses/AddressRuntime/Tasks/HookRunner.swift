@@ -1,5 +1,4 @@
 internal import AddressHosting
-internal import BlockingWork
 internal import ChildProcesses
 internal import ClientProtocol
 internal import Determinism
@@ -11,6 +10,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import NetworkTypes
 internal import NodeRuntime
+internal import ProcessSupport
 
 /// Runs the operator's hook programs.
 ///

@@ -1,6 +1,7 @@
 import Determinism
 import Glibc
 package import NetworkTypes
+internal import ProcessSupport
 
 /// Checks that direct mode can reach a backend, by the kernel's routes and neighbor table.
 package final class DirectBackendResolver {

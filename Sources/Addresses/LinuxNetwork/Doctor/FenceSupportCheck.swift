@@ -1,5 +1,6 @@
 import Determinism
 import NetworkTypes
+internal import ProcessSupport
 
 /// Tests whether the kernel supports the fence, by installing one for an unused address.
 enum FenceSupportCheck {

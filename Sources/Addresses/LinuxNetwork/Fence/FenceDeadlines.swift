@@ -1,5 +1,6 @@
 import Determinism
 import Glibc
+internal import ProcessSupport
 
 /// The time at which a fence starts blocking traffic unless it is renewed again,
 /// expressed both as a relative timeout and as a wall-clock deadline.
@@ -12,7 +13,7 @@ struct FenceDeadlines: Equatable {
     let boot: Instant
 
     static func now() -> ClockReading {
-      let wall = BootClock.read(CLOCK_REALTIME)
+      let wall = BootClock.wallTime
       return ClockReading(wall: wall, boot: BootClock.now())
     }
   }

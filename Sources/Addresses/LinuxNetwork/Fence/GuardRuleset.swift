@@ -1,6 +1,7 @@
 package import Determinism
 import Glibc
 package import NetworkTypes
+internal import ProcessSupport
 
 /// One guard's nftables tables: the fences and load balancers of all its addresses. Its record of
 /// them changes only after the kernel has committed a batch. Not thread-safe.

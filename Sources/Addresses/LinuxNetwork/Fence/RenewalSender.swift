@@ -1,6 +1,7 @@
 import Determinism
 import Glibc
 import NetworkTypes
+internal import ProcessSupport
 
 /// Sends the frames of `PacketRenewal`, confirms them, and knows whether that works on this host.
 final class RenewalSender {

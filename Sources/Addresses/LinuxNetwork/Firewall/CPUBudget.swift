@@ -1,5 +1,6 @@
 import Determinism
 import Glibc
+internal import ProcessSupport
 
 /// Limits the CPU time of a resumable task, both per call and across a burst of calls.
 struct CPUBudget {
@@ -21,5 +22,5 @@ struct CPUBudget {
     }
   }
 
-  static var threadTime: Instant { Instant(nanoseconds: BootClock.read(CLOCK_THREAD_CPUTIME_ID)) }
+  static var threadTime: Instant { Instant(nanoseconds: BootClock.threadTime.nanoseconds) }
 }

@@ -1,6 +1,7 @@
 import Determinism
 import Glibc
 package import NetworkTypes
+internal import ProcessSupport
 
 /// Detects that another program's firewall blocks a service, by evaluating its rules. This needs no
 /// traffic, so it also works on a standby (decision 69).

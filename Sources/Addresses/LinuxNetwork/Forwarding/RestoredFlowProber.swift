@@ -1,5 +1,6 @@
 import Determinism
 package import NetworkTypes
+internal import ProcessSupport
 
 /// Ends the restored TCP flows whose connections closed after they were copied. They would hold up
 /// a drain, and in NAT mode lead the next connection from that port to a drained backend.

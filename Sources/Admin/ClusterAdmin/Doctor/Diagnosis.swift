@@ -1,5 +1,6 @@
 package import AdminSupport
 package import ClientProtocol
+package import ClusterHealth
 package import RaftTypes
 
 /// The result of `kvctl doctor`: the cluster's assessment, combined with the hosts' checks.

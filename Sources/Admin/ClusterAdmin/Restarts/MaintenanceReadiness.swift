@@ -1,4 +1,5 @@
 package import ClientProtocol
+package import ClusterHealth
 package import KeyValueClient
 package import RaftTypes
 

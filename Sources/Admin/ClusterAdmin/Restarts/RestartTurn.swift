@@ -1,5 +1,6 @@
 package import AdminSupport
 internal import ClientProtocol
+internal import ClusterHealth
 internal import Glibc
 internal import KeyValueClient
 internal import RaftTypes

@@ -3,6 +3,7 @@ package import Determinism
 internal import Glibc
 internal import LinuxNetwork
 package import NetworkTypes
+internal import ProcessSupport
 
 /// Repeatedly probes a network segment for the holder of an IP address, and reports changes.
 package struct IPAddressHolderProber {

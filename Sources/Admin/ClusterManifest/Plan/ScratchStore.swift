@@ -1,4 +1,5 @@
 internal import AddressDefinition
+internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore

@@ -16,7 +16,7 @@ struct ConsulReader: RecordReader {
   private var isEscaped = false
   private var scope: [String]?
 
-  /// - Parameter chunk: the next piece of input. It may contain `}` only as its last byte, so that
+  /// - Parameter chunk: the next bytes of input. It may contain `}` only as its last byte, so that
   ///   at most one record ends in it.
   mutating func read(
     _ chunk: Bytes, end: LineReader.LineEnding

@@ -1,3 +1,4 @@
+internal import AdminJSON
 package import AdminSupport
 internal import BinaryCodec
 internal import DurableFiles

@@ -4,6 +4,7 @@ internal import Certificates
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import ClusterHealth
 internal import Determinism
 internal import FoundationEssentials
 internal import KeyValueClient

@@ -1,6 +1,9 @@
+internal import AdminJSON
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import ClusterHealth
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -8,8 +11,8 @@ struct StatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the status of the cluster and its nodes.",
     discussion: """
-      Queries every endpoint and combines the responses. -o json prints the response of GET \
-      /v1/cluster from the most up-to-date node. Exits with 4 if the cluster has no leader. \
+      Queries every endpoint and combines the responses. -o json prints the result in the \
+      format of GET /v1/cluster. Exits with 4 if the cluster has no leader. \
       Fails if the endpoints belong to different clusters, recovery epochs or recoveries. \
       docs/reference/CONDITIONS.md explains the codes in the STATE column.
 
@@ -39,7 +42,9 @@ struct StatusCommand: AsyncParsableCommand {
     var printer = Printer()
     switch output.format {
     case .json:
-      try printer.line(view.document)
+      var json = JSONWriter()
+      view.status.writeJSON(to: &json)
+      try printer.line(json.bytes)
     case .simple, .table:
       for line in screen.lines {
         try printer.line(line)

@@ -4,6 +4,7 @@ internal import ClusterAdmin
 internal import Determinism
 internal import LinuxNetwork
 internal import NetworkTypes
+internal import ProcessSupport
 
 struct VIPObserveCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(

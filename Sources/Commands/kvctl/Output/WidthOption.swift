@@ -1,5 +1,5 @@
 internal import ArgumentParser
-internal import LineOutput
+internal import ProcessSupport
 
 /// The `--wide` flag, for tables with more columns than fit in 80 characters.
 struct WidthOption: ParsableArguments {

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterBootstrap
+internal import ClusterHealth
 internal import KeyValueClient
 internal import RaftTypes
 

@@ -2,8 +2,8 @@ internal import ClientProtocol
 internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
-internal import LineOutput
 internal import NetworkTypes
+internal import ProcessSupport
 internal import RaftTypes
 
 /// One balancer in the output of `kvctl balancer ls`.

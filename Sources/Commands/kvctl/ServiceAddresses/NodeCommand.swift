@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import ClusterHealth
 internal import JSONText
 internal import KeyValueClient
 

@@ -1,6 +1,6 @@
 internal import ClientProtocol
 internal import KeyValueClient
-internal import LineOutput
+internal import ProcessSupport
 internal import RaftTypes
 
 extension ServiceAddressList {

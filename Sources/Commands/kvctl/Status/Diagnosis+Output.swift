@@ -1,7 +1,8 @@
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import ClusterHealth
 internal import JSONText
-internal import LineOutput
+internal import ProcessSupport
 internal import RaftTypes
 
 extension Diagnosis {

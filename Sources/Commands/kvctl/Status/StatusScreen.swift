@@ -1,5 +1,6 @@
 internal import ClientProtocol
-internal import LineOutput
+internal import ClusterHealth
+internal import ProcessSupport
 internal import RaftTypes
 
 /// The human-readable output of `kvctl status`: one screen, with overall health first.

@@ -83,7 +83,7 @@ public struct LeaderState: Hashable, Sendable {
   /// because a renewal needs an acknowledgement from at least one of those nodes.
   public let lastLeaderContact: Instant
   /// The replication progress of every other member.
-  public internal(set) var progress: SortedMap<NodeID, Progress>
+  package internal(set) var progress: SortedMap<NodeID, Progress>
   /// The log index of the configuration from which `progress` was built.
   var configuration: LogIndex?
   var rounds: HeartbeatRounds
@@ -162,4 +162,20 @@ extension Role {
     get { if case .follower(let follower) = self { follower } else { nil } }
     set { if let newValue, case .follower = self { self = .follower(newValue) } }
   }
+}
+
+/// The state of a leadership transfer (§3.10). Once TimeoutNow is sent, the leader never proposes
+/// or holds a lease again in this term (pitfalls 20, 66).
+enum LeadershipTransferState: Hashable, Sendable {
+  case none
+  /// Proposals are queued in `parked` until the target has the whole log. The transfer is abandoned
+  /// at `deadline`.
+  case catchingUp(to: NodeID, deadline: Instant, parked: [Proposal])
+  /// The leader has given up its lease and the virtual IP for the rest of the term. The entry that
+  /// records this must commit before the target may take over. If `deadline` passes first, this
+  /// node starts an election or steps down, as in `handedOver`.
+  case releasingAddress(to: NodeID, deadline: Instant, parked: [Proposal])
+  /// TimeoutNow was sent. If the target has not taken over by `deadline`, this node starts an
+  /// election, which invalidates a delayed TimeoutNow.
+  case handedOver(to: NodeID, deadline: Instant, parked: [Proposal])
 }

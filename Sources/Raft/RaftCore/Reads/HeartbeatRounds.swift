@@ -1,18 +1,18 @@
-public import Determinism
+package import Determinism
 
 /// Tracks a leader's numbered heartbeat broadcasts (rounds) in one term. Numbers are never reused,
 /// so a reply proves that the follower still recognized this leader when that round began. It
 /// proves nothing about later rounds (pitfall 17).
-public struct HeartbeatRounds: Hashable, Sendable {
+package struct HeartbeatRounds: Hashable, Sendable {
   /// The number of the latest heartbeat round sent.
-  public private(set) var newest: UInt64 = 0
+  package private(set) var newest: UInt64 = 0
   /// The latest heartbeat round that a quorum acknowledged.
-  public private(set) var confirmed: UInt64 = 0
+  package private(set) var confirmed: UInt64 = 0
   /// When the latest confirmed round was sent. Leases count from the send time, never from the
   /// arrival of replies (pitfall 19).
-  public private(set) var confirmedSentAt: Instant
+  package private(set) var confirmedSentAt: Instant
   /// When the newest round was sent.
-  public private(set) var newestSentAt: Instant?
+  package private(set) var newestSentAt: Instant?
 
   private struct SentRound: Hashable, Sendable {
     let round: UInt64

@@ -1,8 +1,8 @@
-public import Determinism
-public import RaftTypes
+package import Determinism
+package import RaftTypes
 
 /// The state of reading evicted entries back from disk, for a follower or the state machine.
-public enum LogReadCache: Hashable, Sendable {
+package enum LogReadCache: Hashable, Sendable {
   case none
   /// A read of this range is in flight.
   case requested(first: LogPosition, last: LogPosition)

@@ -1,53 +1,53 @@
-public import Determinism
-public import RaftTypes
+package import Determinism
+package import RaftTypes
 
 /// The leader's view of one follower's log and of the appends in flight to it.
 ///
 /// Invariant: in every mode, the next index is greater than `match`. Stale rejections are ignored
 /// (pitfall 14). `match` decreases only after a connection reset or when a probe shows that the
 /// follower lost entries (pitfalls 67 and 71). Underestimating `match` is always safe.
-public struct Progress: Hashable, Sendable {
+package struct Progress: Hashable, Sendable {
   /// How the leader replicates to the follower.
-  public enum ReplicationMode: Hashable, Sendable {
+  package enum ReplicationMode: Hashable, Sendable {
     case probing(ProbeState)
     case replicating(Pipeline)
     case snapshotting(SnapshotTransfer)
   }
 
   /// The state while searching for the last matching entry, one append at a time.
-  public struct ProbeState: Hashable, Sendable {
+  package struct ProbeState: Hashable, Sendable {
     /// The next append starts here.
-    public var next: LogIndex
+    package var next: LogIndex
     /// When the last probe was sent. Nil allows sending one immediately.
-    public var sentAt: Instant?
+    package var sentAt: Instant?
   }
 
   /// The state of normal replication, in which appends are sent without waiting for replies.
-  public struct Pipeline: Hashable, Sendable {
+  package struct Pipeline: Hashable, Sendable {
     /// An unacknowledged append: its last index and the size of its entries in bytes.
-    public struct InFlightAppend: Hashable, Sendable {
-      public let last: LogIndex
-      public let bytes: Int
+    package struct InFlightAppend: Hashable, Sendable {
+      package let last: LogIndex
+      package let bytes: Int
     }
-    public var next: LogIndex
-    public var flights: [InFlightAppend] = []
-    public var bytes = 0
+    package var next: LogIndex
+    package var flights: [InFlightAppend] = []
+    package var bytes = 0
     /// When the follower last made progress or was checked for loss, or the pipeline was last
     /// empty.
-    public var movedAt: Instant
+    package var movedAt: Instant
     /// Whether the leader has checked for lost appends since the follower last made progress.
     var isInDoubt = false
   }
 
   /// A snapshot being sent to a follower that needs compacted entries or has lost its state.
-  public struct SnapshotTransfer: Hashable, Sendable {
-    public var snapshot: SnapshotDescriptor
+  package struct SnapshotTransfer: Hashable, Sendable {
+    package var snapshot: SnapshotDescriptor
     /// Bytes the follower is known to hold.
-    public var received: UInt64
-    public var requestedAt: Instant
+    package var received: UInt64
+    package var requestedAt: Instant
     /// The unacknowledged append sent during this snapshot transfer, if any. A follower that needs
     /// a snapshot only because its state machine is invalid still receives log entries.
-    public var besides: InFlightAppend?
+    package var besides: InFlightAppend?
     /// How long to wait for an acknowledgement, if the follower has shown that it needs more than
     /// an election timeout.
     var timeout = TimeSpan.zero
@@ -55,9 +55,9 @@ public struct Progress: Hashable, Sendable {
     var isRepeated = false
 
     /// An unacknowledged append sent during a snapshot transfer.
-    public struct InFlightAppend: Hashable, Sendable {
-      public let last: LogIndex
-      public let sentAt: Instant
+    package struct InFlightAppend: Hashable, Sendable {
+      package let last: LogIndex
+      package let sentAt: Instant
     }
 
     init(snapshot: SnapshotDescriptor, received: UInt64, requestedAt: Instant) {
@@ -68,35 +68,35 @@ public struct Progress: Hashable, Sendable {
   }
 
   /// The follower's disk incarnation. Progress does not carry over to a new disk (pitfall 3).
-  public let incarnation: DiskIncarnation
+  package let incarnation: DiskIncarnation
   /// The highest index up to which the follower's durable log matches the leader's (Raft's
   /// matchIndex).
-  public internal(set) var match: LogIndex
+  package internal(set) var match: LogIndex
   /// The highest index that the follower acknowledged in this term. Unlike `match`, it never
   /// decreases.
   private(set) var acknowledged: LogIndex
   /// When the follower last stored more entries or more of a snapshot, or nil if not in this term.
   var storedAt: Instant?
-  public internal(set) var flow: ReplicationMode
+  package internal(set) var flow: ReplicationMode
   /// Evicted entries read back from disk for this follower.
   var readCache = LogReadCache.none
   /// The latest heartbeat round that the follower acknowledged in this term.
-  public internal(set) var round: UInt64
+  package internal(set) var round: UInt64
   /// When the latest acknowledged round was sent, or nil if the follower has not replied in this
   /// term.
-  public internal(set) var contact: Instant?
+  package internal(set) var contact: Instant?
   /// The earliest time, on the leader's clock, at which the follower's promise not to vote can
   /// expire. It is measured from when the heartbeat was sent (pitfall 19).
   var votePromiseUntil: Instant?
   /// The applied index and latest state checksum that the follower reported.
-  public internal(set) var applied: LogIndex
-  public internal(set) var mark: StateChecksum?
+  package internal(set) var applied: LogIndex
+  package internal(set) var mark: StateChecksum?
   /// Whether the follower needs a snapshot because its state is lost or has diverged.
-  public internal(set) var needsState = false
+  package internal(set) var needsState = false
   /// Whether the connection was reset and the follower has not acknowledged an append since.
   private(set) var isUnconfirmed = false
   /// Whether the follower reports that it is fit to lead.
-  public internal(set) var isFit = true
+  package internal(set) var isFit = true
   var isFallback = false
 
   init(of member: Member, next: LogIndex) {

@@ -1,11 +1,11 @@
 internal import AddressDefinition
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
 internal import NetworkTypes
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 /// Serves requests to pin or release an address on this node while it has no quorum.
 struct ForcedPinCoordinator: Sendable {

@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
@@ -5,7 +6,6 @@ internal import NetworkTypes
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 /// Connects `PathMonitor` to the address table, the host and the peers.
 struct PathController: Sendable {

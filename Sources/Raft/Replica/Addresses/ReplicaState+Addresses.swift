@@ -1,10 +1,10 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
 internal import NetworkTypes
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 extension ReplicaState {
   /// The leader's view of the cluster, for the address scheduler.

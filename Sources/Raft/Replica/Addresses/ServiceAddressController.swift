@@ -1,10 +1,10 @@
+internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
 internal import NetworkTypes
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 /// Manages the service addresses (floating IPs) assigned to this node. On the leader, it also
 /// decides which node gets each address. The assignments are kept in the replicated store.

@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
@@ -6,7 +7,6 @@ internal import NetworkTypes
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 /// Decides when this node acquires, renews and releases the cluster's virtual IP.
 struct VIPController: Sendable {

@@ -1,4 +1,4 @@
-package import VirtualIP
+package import AddressOwnership
 
 /// Holds back a replica's effects while its host releases the VIP, and keeps them in order.
 package struct VIPReleaseQueue: Sendable {

@@ -1,7 +1,7 @@
+internal import AddressOwnership
 internal import Determinism
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 /// A planned leadership transfer. The leader drains the VIP's connections first, because requests
 /// can neither commit during the transfer nor be answered after it.

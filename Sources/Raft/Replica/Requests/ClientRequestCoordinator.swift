@@ -445,7 +445,7 @@ struct ClientRequestCoordinator: Sendable {
       }
       guard let call = calls.remove(requestID) else { return }
       respond(
-        ClientReply(stamp: reply.stamp, body: call.adjustedForResend(reply.body)), to: call,
+        ClientReply(header: reply.header, body: call.adjustedForResend(reply.body)), to: call,
         requestID, &node)
     }
   }
@@ -634,7 +634,7 @@ struct ClientRequestCoordinator: Sendable {
     _ body: ClientReply.Body, to call: InFlightCall, _ requestID: RequestID,
     _ node: inout ReplicaState
   ) {
-    respond(ClientReply(stamp: node.header, body: body), to: call, requestID, &node)
+    respond(ClientReply(header: node.header, body: body), to: call, requestID, &node)
   }
 
   /// Responds to a call that has been removed from `calls`. Every write must end here.
@@ -652,7 +652,7 @@ struct ClientRequestCoordinator: Sendable {
   mutating func deliver(
     _ body: ClientReply.Body, to origin: InFlightCall.Requester, _ node: inout ReplicaState
   ) {
-    deliver(ClientReply(stamp: node.header, body: body), to: origin, &node)
+    deliver(ClientReply(header: node.header, body: body), to: origin, &node)
   }
 
   private mutating func deliver(

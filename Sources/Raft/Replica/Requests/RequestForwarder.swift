@@ -1,3 +1,4 @@
+internal import AddressOwnership
 internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
@@ -5,7 +6,6 @@ internal import KeyValueStore
 internal import PeerProtocol
 internal import RaftCore
 internal import RaftTypes
-internal import VirtualIP
 
 /// Forwards calls to the leader and determines their outcome (decision 75).
 ///
@@ -110,7 +110,7 @@ struct RequestForwarder: Sendable {
     guard let attempt = attempts[response.id &- run], attempt.leader == peer else { return nil }
     var reply: ClientReply
     do throws(BinaryDecodingError) { reply = try ClientReply(decoding: response.bytes) } catch {
-      reply = ClientReply(stamp: node.header, body: .failed(.unreadableResponse(error)))
+      reply = ClientReply(header: node.header, body: .failed(.unreadableResponse(error)))
     }
     switch reply.body {
     // A full leader has not appended this attempt, and a barrier would not tell of earlier ones.
@@ -120,8 +120,8 @@ struct RequestForwarder: Sendable {
       scheduleBarrier(at: node.now)
       return nil
     case .failed(let error) where error.needsAnotherLeader: return retry(attempt, &node)
-    case .written where reply.stamp.index > newestRelayed?.index ?? .zero:
-      newestRelayed = reply.stamp
+    case .written where reply.header.index > newestRelayed?.index ?? .zero:
+      newestRelayed = reply.header
     case _: break
     }
     attempts.remove(attempt.sequence)
@@ -175,7 +175,7 @@ struct RequestForwarder: Sendable {
     func isDecided(_ attempt: Attempt) -> Bool { attempt.term < term || attempt.sequence <= own }
     return attempts.removeTracked(while: isDecided).map { attempt in
       if attempt.sequence == own, let result {
-        return .respond(attempt.requestID, ClientReply(stamp: node.header, body: .written(result)))
+        return .respond(attempt.requestID, ClientReply(header: node.header, body: .written(result)))
       }
       guard attempt.tracking == .complete else { return .fail(attempt.requestID, .logReplaced) }
       return .retry(attempt.requestID, immediately: true)

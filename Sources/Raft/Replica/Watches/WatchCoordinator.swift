@@ -263,7 +263,7 @@ struct WatchCoordinator: Sendable {
       if case .progress = body { watch.progressTarget = nil }
       watch.nextDeadline = min(watch.query.nextProgress(after: now), watch.end)
     }
-    let reply = ClientReply(stamp: node.header, body: body)
+    let reply = ClientReply(header: node.header, body: body)
     node.effects.notifications.append(WatchNotification(tag: tag, body: .reply(reply)))
   }
 
@@ -395,7 +395,7 @@ struct WatchCoordinator: Sendable {
     let header = ReplyHeader(
       node: node.settings.id, term: node.core.term, index: node.store.appliedIndex,
       revision: revision)
-    let reply = ClientReply(stamp: header, body: .progress(revision))
+    let reply = ClientReply(header: header, body: .progress(revision))
     node.effects.notifications.append(WatchNotification(tag: tag, body: .reply(reply)))
     table.remove(tag)
   }

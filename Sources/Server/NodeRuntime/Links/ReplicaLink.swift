@@ -52,7 +52,7 @@ package final class ReplicaLink: ClientCallPort {
     // Deferred, so that a receiver that submits its next call does not recurse.
     loop.assumeIsolated().execute { [self] in
       guard !isClosed else { return }
-      receiver.deliver(ClientReply(stamp: header, body: .failed(CallBacklog.rejection)), tag: tag)
+      receiver.deliver(ClientReply(header: header, body: .failed(CallBacklog.rejection)), tag: tag)
     }
   }
 

@@ -1,5 +1,4 @@
 import BinaryCodec
-import BlockingWork
 internal import ClientServices
 import FoundationEssentials
 import Glibc
@@ -7,6 +6,7 @@ import JSONText
 import Logging
 import NIOCore
 import NodeRuntime
+import ProcessSupport
 internal import Synchronization
 
 /// Writes one line of JSON per audit event to a rotating file. Writes run on a dedicated thread, so

@@ -1,7 +1,6 @@
 import AdminSupport
 import Backups
 import BinaryCodec
-import BlockingWork
 import Certificates
 import ClientProtocol
 import ClusterBootstrap
@@ -13,6 +12,7 @@ import Logging
 import NetworkTypes
 import NodeConfig
 import PosixStorage
+import ProcessSupport
 import RaftTypes
 import Replica
 import WriteAheadLog

@@ -1,6 +1,7 @@
 import Determinism
 import NIOPosix
 import NodeRuntime
+internal import ProcessSupport
 import Synchronization
 
 /// Records the longest event-loop iteration, including both socket I/O and tasks. It measures

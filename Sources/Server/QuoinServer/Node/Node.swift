@@ -14,6 +14,7 @@ import NodeRuntime
 import PeerProtocol
 import PeerSockets
 import PosixStorage
+internal import ProcessSupport
 import RaftCore
 import RaftTypes
 import Replica

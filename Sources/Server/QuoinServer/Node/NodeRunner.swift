@@ -10,6 +10,7 @@ import NIOPosix
 import NodeRuntime
 import PeerSockets
 import PosixStorage
+internal import ProcessSupport
 import RaftTypes
 import Replica
 import WriteAheadLog

@@ -6,6 +6,7 @@ import NIOPosix
 import NodeRuntime
 import PeerProtocol
 import PosixStorage
+internal import ProcessSupport
 import RaftTypes
 import Replica
 import WriteAheadLog

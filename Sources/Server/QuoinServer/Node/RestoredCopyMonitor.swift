@@ -1,7 +1,7 @@
 import Backups
-import BlockingWork
 import ClientProtocol
 import ClusterBootstrap
+internal import ClusterHealth
 import Determinism
 import KeyValueStore
 import Logging
@@ -9,6 +9,7 @@ import NIOCore
 import NIOPosix
 import NodeRuntime
 import PosixStorage
+import ProcessSupport
 import RaftTypes
 import Replica
 import WriteAheadLog

@@ -38,7 +38,7 @@ final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
 
   func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     let error = ClientError(.starting, remedy, outcome: .notApplied, retryable: true)
-    receiver.deliver(ClientReply(stamp: header, body: .failed(error)), tag: tag)
+    receiver.deliver(ClientReply(header: header, body: .failed(error)), tag: tag)
   }
 
   var header: ReplyHeader {

@@ -3,6 +3,7 @@ import Determinism
 import Glibc
 import HTTPAPI
 import NodeRuntime
+internal import ProcessSupport
 
 /// The version, host name, uptime and standard metrics of this process.
 package enum ProcessMetadata {

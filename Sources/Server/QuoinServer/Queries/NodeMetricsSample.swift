@@ -1,5 +1,6 @@
 import ClientProtocol
 import ClientServices
+internal import ClusterHealth
 import EtcdAPI
 import HTTPAPI
 import PosixStorage

@@ -4,6 +4,7 @@ import Determinism
 import LoopEnvironment
 import NIOCore
 import NodeRuntime
+internal import ProcessSupport
 
 /// Serves concurrent requests for a value with one fetch. A request that arrives during a fetch
 /// waits for the next one, so its result is never older than the request. Confined to one event

@@ -1,4 +1,5 @@
 import AddressHosting
+import AddressOwnership
 import AddressRuntime
 import ClientProtocol
 import Determinism
@@ -9,7 +10,6 @@ import NodeRuntime
 import RaftCore
 import RaftTypes
 import Replica
-import VirtualIP
 import WriteAheadLog
 
 /// Connects the replica to this host's `ServiceAddressHost`. Confined to the node's event loop.

@@ -1,5 +1,5 @@
+import AddressOwnership
 import AddressRuntime
-import BlockingWork
 import ChildProcesses
 import ClientProtocol
 import Determinism
@@ -8,9 +8,9 @@ import Logging
 import NIOCore
 import NetworkTypes
 import NodeRuntime
+import ProcessSupport
 import RaftTypes
 import Replica
-import VirtualIP
 
 /// Manages the VIP in `command` mode, in which an operator's program moves the address, for example
 /// through a cloud API.

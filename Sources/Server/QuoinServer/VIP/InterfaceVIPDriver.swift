@@ -1,4 +1,5 @@
 import AddressHosting
+import AddressOwnership
 import AddressRuntime
 import ClientProtocol
 import Determinism
@@ -8,9 +9,9 @@ import Logging
 import NIOCore
 import NetworkTypes
 import NodeRuntime
+internal import ProcessSupport
 import RaftCore
 import Replica
-import VirtualIP
 
 /// Holds the VIP in `interface` mode: connects a `VIPHost` to the replica and the client listeners.
 final class InterfaceVIPDriver: VIPDriver {

@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Glibc
 import HTTPAPI
@@ -5,7 +6,6 @@ import Logging
 import NIOCore
 import RaftTypes
 import Replica
-import VirtualIP
 
 /// Holds the VIP in `loopback` mode by listening on it. The kernel allows only one process to bind
 /// the address, which makes it exclusive.

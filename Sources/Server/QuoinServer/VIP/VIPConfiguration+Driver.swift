@@ -1,3 +1,4 @@
+import AddressOwnership
 import ClientProtocol
 import Determinism
 import GuardProtocol
@@ -6,7 +7,6 @@ import Logging
 import NIOCore
 import RaftCore
 import RaftTypes
-import VirtualIP
 import WriteAheadLog
 
 extension VIPConfiguration {

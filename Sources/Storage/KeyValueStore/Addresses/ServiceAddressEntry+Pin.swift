@@ -1,7 +1,7 @@
 internal import ClientProtocol
 internal import RaftTypes
 
-// Invariant: a pinned address is neither recalled, nor being moved or removed.
+// Invariant: a pinned address is neither revoked, nor being moved or removed.
 extension ServiceAddressEntry {
   /// The result of a change that would take the address from its holder, if it is pinned.
   var pinRejection: StoreRejection? {

@@ -1,19 +1,19 @@
 internal import BinaryCodec
-public import ClientProtocol
-public import Determinism
-public import NetworkTypes
-public import RaftTypes
+package import ClientProtocol
+package import Determinism
+package import NetworkTypes
+package import RaftTypes
 
 /// The configured service addresses (floating IPs) and their assignments to nodes.
 ///
 /// Reassignment is a compare-and-swap: the log entry identifies the assignment that it expects to
 /// replace. If two leaders reassign an address concurrently, only one succeeds.
-public struct ServiceAddressTable: Sendable {
-  public private(set) var entries = SortedMap<IPAddress, ServiceAddressEntry>()
+package struct ServiceAddressTable: Sendable {
+  package private(set) var entries = SortedMap<IPAddress, ServiceAddressEntry>()
   /// Nodes that must not be assigned any service address.
-  public private(set) var drained: [NodeID] = []
+  package private(set) var drained: [NodeID] = []
   /// A hash of the whole table.
-  public var stateHash: UInt64 { itemHash &+ lastToken }
+  package var stateHash: UInt64 { itemHash &+ lastToken }
   /// Cached, because it is read more often than the table changes.
   private var itemHash: UInt64 = 0
   /// The highest fencing token of any address, so that it outlives an address's removal.
@@ -276,7 +276,7 @@ extension ServiceAddressTable: ReplicatedMetadataTable {
 
 extension Store {
   /// The service addresses and their assignments.
-  public var services: ServiceAddressTable { contents.services }
+  package var services: ServiceAddressTable { contents.services }
   /// A hash of the service address table, for detecting changes.
   public var servicesHash: UInt64 { contents.services.stateHash }
 

@@ -1,10 +1,10 @@
 internal import BinaryCodec
-public import ClientProtocol
+package import ClientProtocol
 internal import Determinism
 
 /// Users, roles and permissions, following etcd's model. Changed only through the log, so it is
 /// identical on all members at the same index.
-public struct AuthTable: Sendable {
+package struct AuthTable: Sendable {
   struct User: Sendable {
     var password: PasswordRecord?
     /// Changes whenever the password is set. Zero if the user has no password.
@@ -26,9 +26,9 @@ public struct AuthTable: Sendable {
   }
 
   /// Whether authentication is required.
-  public internal(set) var isEnabled = false
+  package internal(set) var isEnabled = false
   /// A counter incremented by each auth command.
-  public internal(set) var changes: UInt64 = 0
+  package internal(set) var changes: UInt64 = 0
   // Other threads always hold copies of the table, so a change must copy only the chunks it edits.
   private(set) var users = ChunkedMap<String, User>()
   private(set) var roles = ChunkedMap<String, AuthRole>()
@@ -39,7 +39,7 @@ public struct AuthTable: Sendable {
   /// Whether `FeatureLevel.boundedWork` is active.
   var isIncremental = false { didSet { rehash() } }
   /// A hash of the whole table. It is cached because it is read more often than the table changes.
-  public private(set) var stateHash: UInt64 = 0
+  package private(set) var stateHash: UInt64 = 0
 
   init() { rehash() }
 
@@ -90,26 +90,26 @@ public struct AuthTable: Sendable {
   }
 
   /// The data needed to authenticate `user`, or nil if there is no such user.
-  public func entry(of user: String) -> Entry? {
+  package func entry(of user: String) -> Entry? {
     guard let user = users[user] else { return nil }
     let changed = user.roles.reduce(user.authVersion) { max($0, roles[$1]?.authVersion ?? 0) }
     return Entry(password: user.password, number: user.passwordVersion, changed: changed)
   }
 
   /// A user's stored credentials and their versions.
-  public struct Entry: Hashable, Sendable {
+  package struct Entry: Hashable, Sendable {
     /// Nil if the user can authenticate only with a client certificate.
-    public let password: PasswordRecord?
+    package let password: PasswordRecord?
     /// The password version, which changes whenever the password is set. Zero if there is no
     /// password.
-    public let number: UInt64
+    package let number: UInt64
     /// A version that changes with the user's password or permissions, invalidating older tokens.
-    public let changed: UInt64
+    package let changed: UInt64
   }
 
   /// Whether the caller has unrestricted access. This is true for users with the root role, for the
   /// cluster's internal requests, and for anonymous callers while authentication is disabled.
-  public func isRoot(_ caller: Caller?) -> Bool {
+  package func isRoot(_ caller: Caller?) -> Bool {
     switch caller {
     case nil: !isEnabled
     case .cluster: true
@@ -228,7 +228,7 @@ extension AuthTable: ReplicatedMetadataTable {
 
 extension Store {
   /// The users, roles and permissions.
-  public var auth: AuthTable { contents.auth }
+  package var auth: AuthTable { contents.auth }
   /// Whether authentication is enabled.
   public var requiresAuthentication: Bool { contents.auth.isEnabled }
   /// A hash of the auth table, for detecting changes.

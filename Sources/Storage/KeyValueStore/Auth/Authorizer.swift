@@ -135,7 +135,7 @@ extension StoreView {
 extension Store {
   /// The authorization error for `caller` making `request`, or nil if it is allowed. Writes are
   /// authorized later, when they are applied.
-  public func rejection(of request: ClientRequest, by caller: Caller?) -> StoreRejection? {
+  package func rejection(of request: ClientRequest, by caller: Caller?) -> StoreRejection? {
     contents.auth.isEnabled ? contents.rejection(of: request, by: caller) : nil
   }
 

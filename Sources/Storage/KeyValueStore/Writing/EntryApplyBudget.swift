@@ -1,3 +1,4 @@
+internal import BinaryCodec
 package import ClientProtocol
 package import RaftTypes
 

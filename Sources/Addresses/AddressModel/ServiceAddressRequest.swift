@@ -1,0 +1,149 @@
+internal import BinaryCodec
+package import Determinism
+package import NetworkTypes
+package import RaftTypes
+
+/// A request to the leader about service addresses.
+package enum ServiceAddressRequest: Hashable, Sendable {
+  /// Reads the status of all addresses and candidate nodes, for operators.
+  case overview
+  /// Reports a node's health and requests renewal of its assignments.
+  case report(AddressCandidateReport)
+  /// Pins (true) or releases (false) the address with this IP address or name on the receiving
+  /// node, which must have no quorum. Never forwarded.
+  case forcePin(String, Bool)
+}
+
+/// The response to a `ServiceAddressRequest`.
+package enum ServiceAddressResponse: Hashable, Sendable {
+  case overview(ServiceAddressOverview)
+  /// The address assignments that the leader renewed, identified by `AddressAssignment.number`. A
+  /// renewal is a short lease from the leader (a sublease), whose duration counts from the time at
+  /// which the node sent its request.
+  case allowed([UInt64])
+  /// Like `allowed`, with the addresses whose reported pins the node must release.
+  case pinsRejected([IPAddress], allowed: [UInt64])
+  /// The host has carried out a `forcePin` request for this address.
+  case forced(IPAddress)
+}
+
+/// Whether a node is healthy enough to hold a service address, and if not, why.
+public struct ServiceHealth: Hashable, Sendable {
+  /// The health of a node with respect to one service address.
+  public enum State: String, CaseIterable, Hashable, Sendable {
+    case healthy
+    /// The node's instance of the service fails its health check.
+    case failing
+    /// The node's host cannot configure the address.
+    case unable
+    /// There is no recent evidence. This makes no node eligible, and by itself evicts no holder.
+    case unknown
+
+    var code: UInt8 {
+      switch self {
+      case .healthy: 1
+      case .failing: 2
+      case .unable: 3
+      case .unknown: 4
+      }
+    }
+  }
+
+  public var state: State
+  /// A description of the problem for operators. Empty if healthy.
+  public var remark: String
+  /// Whether processes of the address's unit may run on the node outside a lease, so that no node
+  /// may start the unit.
+  package var blocksTakeover = false
+  /// Whether the holder may still use an earlier group or stop timeout. Sent only in reports.
+  package var isReconfiguring = false
+  /// If the node is failing only because some load balancers have no backend, the number of the
+  /// others. Sent only in reports.
+  package var servedPorts: UInt8 = 0
+  /// Whether probes show that clients are not served, although `state` is unknown so that the
+  /// address stays. Sent only in reports.
+  package var isUnreachable = false
+  /// What endangers the address on this host without stopping it. The node reports it itself.
+  package var warning: String?
+
+  public init(_ state: State, _ remark: String = "") {
+    self.state = state
+    self.remark = remark
+  }
+}
+
+extension ServiceHealth.State: ByteCodedEnum { package static let codeName = "health" }
+
+/// The periodic status report that a node sends to the leader if it is eligible to hold service
+/// addresses. The report also renews the node's leases on its assigned addresses, so it is sent
+/// several times per lease period.
+package struct AddressCandidateReport: Hashable, Sendable {
+  /// A random ID chosen at each process start, so that the leader can detect a restart.
+  package var runID: UInt64
+  /// How long the node may keep serving an address after its last renewal request.
+  package var releaseDelay: TimeSpan
+  /// The address assignments that the node has released, by `AddressAssignment.number`.
+  package var released: [UInt64] = []
+  /// The node's health for each address. The node cannot hold addresses that are not listed.
+  package var health = SortedMap<IPAddress, ServiceHealth>()
+  /// `health` reflects the address definitions up to this log index.
+  package var appliedIndex = LogIndex.zero
+  /// False if the node only reports that it never holds addresses.
+  package var servesAddresses = true
+  /// Whether the node is about to stop, and hands over its addresses.
+  package var isLeaving = false
+  /// The host's pins. Those of unlisted addresses are unknown.
+  package var pins = SortedMap<IPAddress, HostPin>()
+
+  package init(runID: UInt64, releaseDelay: TimeSpan) {
+    self.runID = runID
+    self.releaseDelay = releaseDelay
+  }
+}
+
+/// The service address table and the leader's view of the candidate nodes.
+package struct ServiceAddressOverview: Hashable, Sendable {
+  /// A node that is eligible to hold service addresses.
+  package struct Candidate: Hashable, Sendable {
+    package let node: NodeID
+    package let isDrained: Bool
+    /// Time since the leader last received a report from the node, or nil if there was none in this
+    /// term.
+    package let reportAgeMilliseconds: UInt64?
+    package let health: SortedMap<IPAddress, ServiceHealth>
+
+    package init(
+      node: NodeID, isDrained: Bool, reportAgeMilliseconds: UInt64?,
+      health: SortedMap<IPAddress, ServiceHealth>
+    ) {
+      self.node = node
+      self.isDrained = isDrained
+      self.reportAgeMilliseconds = reportAgeMilliseconds
+      self.health = health
+    }
+  }
+
+  /// A service address and its remaining failure tolerance.
+  package struct AddressStatus: Hashable, Sendable {
+    package var entry: ServiceAddressEntry
+    /// How many more nodes can fail before none is left to hold the address.
+    package let mayFail: UInt64
+    package var condition = ServiceAddressCondition(.unknown)
+    /// The holder's recent status of each load balancer. Empty if there is none.
+    package var balancers: [BalancerStatus] = []
+    package var pin: AddressPinState?
+
+    package init(entry: ServiceAddressEntry, mayFail: UInt64) {
+      self.entry = entry
+      self.mayFail = mayFail
+    }
+  }
+
+  package let lines: [AddressStatus]
+  package let candidates: [Candidate]
+
+  package init(lines: [AddressStatus], candidates: [Candidate]) {
+    self.lines = lines
+    self.candidates = candidates
+  }
+}
