@@ -93,7 +93,7 @@ tests:
       - {series: 'quoin_certificate_end_timestamp_seconds{job="quoin", instance="n2"}', values: 8640000x80}
       - {series: 'quoin_certificate_end_timestamp_seconds{job="quoin", instance="n3"}', values: 0x80}
       - {series: 'quoin_vip_lacking{job="quoin", instance="n1"}', values: 1x80}
-      - {series: 'quoin_service_addresses_down{job="quoin", instance="n1"}', values: 1x80}
+      - {series: 'quoin_service_address_up{job="quoin", instance="n1", address="10.0.0.1"}', values: 0x80}
       - {series: 'quoin_learner_lag_seconds{job="quoin", instance="n4"}', values: 0+15x80}
       - {series: 'quoin_learner_lag_seconds{job="quoin", instance="n5"}', values: 0.04x80}
       - {series: 'quoin_vip_conflicts_total{job="quoin", instance="n1"}', values: 0+1x80}

@@ -184,10 +184,7 @@ groups:
           action: "Check the link between the sites, and kvctl status on both. A promotion now would lose those writes."
 
       - alert: QuoinServiceDown
-        # A leader of an older release has only the total.
-        expr: >-
-          max without (instance) (quoin_service_address_up) == 0
-          or (quoin_service_addresses_down > 0 unless on (job, instance) quoin_service_address_up)
+        expr: max without (instance) (quoin_service_address_up) == 0
         for: 30s
         labels: {severity: critical}
         annotations:

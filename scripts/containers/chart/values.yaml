@@ -55,7 +55,8 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
-
+# Runs `kvctl cluster upgrade` after an upgrade, which then cannot be rolled back.
+raiseLevel: false
 # Set the IDs to null where the platform assigns them, as OpenShift does.
 podSecurityContext:
   runAsNonRoot: true

@@ -29,7 +29,7 @@ from placement_drill import PlacementDrill
 from protocol_drill import ProtocolDrill
 from routing_drill import RoutingDrill
 from runbook import PASSWORD, Runbook, expect, rejected
-from service_cluster import RELEASE, ServiceCluster
+from service_cluster import ServiceCluster
 from service_drill import ServiceDrill
 from site_drill import SiteDrill
 from throughput_drill import ThroughputDrill
@@ -50,8 +50,7 @@ _SERVICE_DRILLS: dict[str, Callable[[ServiceCluster, int], None]] = {
     "permissions": lambda cluster, _: PermissionDrill(cluster).run(),
     "routing": lambda cluster, _: RoutingDrill(cluster).run(),
     "pair": lambda cluster, _: PairDrill(cluster).run(),
-    "upgrade": lambda cluster, _: UpgradeDrill(cluster, RELEASE).run(),
-    "upgrade-0.3": lambda cluster, _: UpgradeDrill(cluster, "7fc41384").run(),
+    "upgrade": lambda cluster, _: UpgradeDrill(cluster).run(),
     "neighbors": lambda cluster, _: NeighborDrill(cluster).run(),
     "basics": lambda cluster, _: ServiceDrill(cluster).run(),
     "units": lambda cluster, _: UnitDrill(cluster).run(),

@@ -13,10 +13,9 @@ from collections.abc import Iterator
 
 import slow_disk
 from nspawn import Failed, Machine, wait_until
-from service_cluster import ServiceCluster, script
+from service_cluster import RELEASE, ServiceCluster, script
 from testbed.skips import report_skip
 
-_RELEASE = "7fc41384"
 _BATCH = 250
 # With the default rates, the controllers would need ten minutes.
 _FASTER = " --kube-api-qps=300 --kube-api-burst=300"
@@ -31,11 +30,11 @@ class KubernetesDrill:
 
     def run(self) -> None:
         cluster = self._cluster
-        if not cluster.can_install(_RELEASE):
-            report_skip(f"the Kubernetes trial: needs {_RELEASE} in git and in QUOIN_RELEASED")
+        if not cluster.can_install(RELEASE):
+            report_skip(f"the Kubernetes trial: needs {RELEASE} in git and in QUOIN_RELEASED")
             return
         self._create()
-        with self._load("A rolling upgrade from 0.3.0"):
+        with self._load("A rolling upgrade from 0.4.0"):
             self._book.run("Upgrade the nodes")
             self._book.run("Raise the feature level")
         with self._load("Three leader moves"):
@@ -57,7 +56,7 @@ class KubernetesDrill:
         cluster, book = self._cluster, self._book
         for node in cluster.nodes:
             node.must("dpkg --purge quoin")
-            cluster.install(node, _RELEASE)
+            cluster.install(node, RELEASE)
             slow_disk.prepare(node)
             # kubeadm takes a host's address from its default route.
             node.must(f"ip route add default via {cluster.server.address}")

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from nspawn import Machine, NetworkHost, wait_until
 from runbook import Runbook, expect
 
-RELEASE = "1b4cc6d"
+RELEASE = "341ddb09"
 SETUP = "Two machines and a witness"
 # The address that the section gives to HAProxy.
 WEB = "10.0.0.80"

@@ -1,4 +1,4 @@
-"""An upgrade from a release, and a rollback, under a VIP, a managed unit, a balancer and a pin."""
+"""An upgrade from 0.4.0, and a rollback, under a VIP, a managed unit, a balancer and a pin."""
 
 import contextlib
 import json
@@ -10,9 +10,11 @@ from nspawn import Failed, Machine, wait_until
 from overlap_observer import Observations
 from runbook import expect
 from service_cluster import HOST_NAME_FRONTEND, RELEASE, WEB, ServiceCluster, script
+from steady_clients import read_tallies
 from testbed.skips import report_skip
 
 _VIP, _BALANCER, _PINNED = "10.0.0.100", "10.0.0.101", "10.0.0.102"
+_RELEASE_0_3 = "7fc41384"
 _PROGRAMS = ("kvnode", "vipguard")
 
 
@@ -32,16 +34,16 @@ def _tables(machine: Machine) -> set[str]:
 
 
 class UpgradeDrill:
-    def __init__(self, cluster: ServiceCluster, release: str) -> None:
-        self._cluster, self._release = cluster, release
-        self._pins = [] if release == RELEASE else [_PINNED]
+    def __init__(self, cluster: ServiceCluster) -> None:
+        self._cluster = cluster
+        self._pins = [_PINNED]
         self._observers: dict[str, subprocess.Popen[str]] = {}
         self._writes = 0
 
     def run(self) -> None:
         cluster = self._cluster
-        if not cluster.can_install(self._release):
-            report_skip(f"the upgrade: needs {self._release} in git and in QUOIN_RELEASED")
+        if not all(map(cluster.can_install, (_RELEASE_0_3, RELEASE))):
+            report_skip(f"the upgrade: needs {_RELEASE_0_3} and {RELEASE} in git and in QUOIN_RELEASED")
             return
         with contextlib.ExitStack() as stack:
             stack.enter_context(cluster.traffic(cluster.server, "serve", 8081))
@@ -50,6 +52,7 @@ class UpgradeDrill:
             for address in (_VIP, WEB, _BALANCER, *self._pins):
                 observer = (*script("overlap_observer.py"), address, cluster.client.address, *lists)
                 self._observers[address] = stack.enter_context(cluster.client.in_network(*observer))
+            self._reach_level_6()
             self._upgrade_and_roll_back()
         self._purge()
 
@@ -57,7 +60,7 @@ class UpgradeDrill:
         cluster = self._cluster
         for node in cluster.nodes:
             node.must("dpkg --purge quoin")
-            cluster.install(node, self._release)
+            cluster.install(node, _RELEASE_0_3)
         cluster.create(HOST_NAME_FRONTEND)
         for host in cluster.hosts:
             host.must(f"kvctl setup --balancer --vip {_VIP}")
@@ -72,6 +75,44 @@ class UpgradeDrill:
         cluster.nodes[0].must(f"cd /var/lib/quoin && cp {files} /mnt/offsite")
         self._wait_for_service()
 
+    def _reach_level_6(self) -> None:
+        cluster = self._cluster
+        n1 = cluster.nodes[0]
+        self._expect_refusal(n1, "is older than 0.4.0")
+        for node in cluster.nodes:
+            cluster.install(node, RELEASE)
+            cluster.wait_for_all_nodes()
+        self._expect_refusal(n1, "is in a cluster at feature level 5")
+        cluster.wait_for("kvctl status", "all nodes support feature level 6")
+        expect(n1.must("kvctl cluster upgrade"), "level 6")
+        n1.must("kvctl role add web && kvctl role permit web readwrite shop/ --prefix")
+        n1.must("echo upgrade >password && kvctl user add ann --role web --password-file password")
+
+    def _expect_refusal(self, node: Machine, reason: str) -> None:
+        print(f"==> The package refuses a node that {reason}", flush=True)
+        state = "dpkg --status quoin; sha256sum /usr/bin/kv*; pidof kvnode vipguard"
+        before = node.must(state)
+        result = node.run("dpkg --install quoin_*.deb 2>&1")
+        expect(result.text, reason, "Nothing was changed")
+        if result.status == 0 or node.must(state) != before:
+            raise Failed(f"the refused package changed {node.name}:\n{node.must(state)}")
+
+    @contextlib.contextmanager
+    def _without_failed_request(self) -> Iterator[None]:
+        """A restricted user writes through the VIP, and others use the balancer and the pin."""
+        n1 = self._cluster.nodes[0]
+        authority = "var/lib/quoin/n1/tls/authority.pem"
+        login = f"curl -fsS --cacert /{authority} --json @- https://{_VIP}:7379/v1/login"
+        token = json.loads(n1.must(login, json.dumps({"user": "ann", "password": "upgrade"})))
+        load = (*script("steady_clients.py"), n1.root / authority, token["token"])
+        targets = (f"store={_VIP}", f"echo={_BALANCER}", f"ping={_PINNED}")
+        with self._cluster.client.in_network(*load, *targets) as clients:
+            yield
+            tallies = read_tallies(clients)
+        print(f"    {dict(zip(targets, tallies, strict=True))}", flush=True)
+        if any(tally.errors or not tally.successes for tally in tallies):
+            raise Failed("requests failed")
+
     def _upgrade_and_roll_back(self) -> None:
         n1, n2, witness = self._cluster.nodes
         for host, new, old in ((n1, "vipguard", "kvnode"), (n2, "kvnode", "vipguard")):
@@ -79,8 +120,10 @@ class UpgradeDrill:
                 host.must(f"dpkg-deb --fsys-tarfile quoin_*.deb | tar -xC / ./usr/bin/{new}")
                 host.must(f"systemctl restart quoin-{new}")
             self._roll_back(host)
-        for node in (n1, witness, n2):
-            self._upgrade(node)
+        with self._without_failed_request():
+            for install in (self._upgrade, self._roll_back, self._upgrade):
+                for node in (n1, witness, n2):
+                    install(node)
         with self._step("Setup writes the new options", n1):
             n1.must("kvctl setup --unit haproxy")
             command = n1.must(f"xargs -0 </proc/{_property(n1, 'vipguard', 'MainPID')}/cmdline")
@@ -113,7 +156,7 @@ class UpgradeDrill:
 
     def _roll_back(self, node: Machine) -> None:
         with self._step("Roll back", node, *_PROGRAMS):
-            node.must(f"dpkg --install {self._release}/*.deb")
+            node.must(f"dpkg --install {RELEASE}/*.deb")
 
     @contextlib.contextmanager
     def _step(self, title: str, node: Machine, *released: str) -> Iterator[None]:
@@ -122,8 +165,8 @@ class UpgradeDrill:
         self._move_everything(node)
         yield
         self._wait_for_service()
-        if tuple(name for name in _PROGRAMS if _is_of(self._release, node, name)) != released:
-            raise Failed(f"exactly {released} should be of {self._release}")
+        if tuple(name for name in _PROGRAMS if _is_of(RELEASE, node, name)) != released:
+            raise Failed(f"exactly {released} should be of {RELEASE}")
         for address in self._pins:
             expect(self._cluster.witness.must("kvctl address ls"), ", pinned")
             self._cluster.holder(address)
@@ -163,14 +206,10 @@ class UpgradeDrill:
         wait_until("a response through the balancer", lambda: run(echo).text == "8081\n")
 
     def _check_tables(self, host: Machine) -> None:
-        """1b4cc6d names its tables after addresses; later guards after their own run."""
+        """A guard names its tables after its own run."""
         tables = _tables(host)
         current = {name for name in tables if name.startswith(("quoin_guard_", "quoin_resets_"))}
-        if _is_of(RELEASE, host, "vipguard"):
-            is_clean = bool(tables) and not current
-        else:
-            is_clean = tables == current and len({name.split("_")[2] for name in current}) <= 1
-        if not is_clean:
+        if tables != current or len({name.split("_")[2] for name in current}) > 1:
             raise Failed(f"{host.name} has stale nftables tables: {tables}")
 
     def _check_observers(self) -> None:

@@ -24,11 +24,12 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
   @Flag(help: "Upgrade despite unreachable members, and clients that send TTLs without a unit.")
   var force = false
   @Flag(help: "Do not ask for confirmation.") var yes = false
+  @OptionGroup var secret: SecretOption
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let client = try KeyValueClient(connection.configuration(dialer: Dialer()))
+    let client = try KeyValueClient(connection.configuration(dialer: secret.dialer()))
     let before = try await client.status()
     if force { try confirm(before) }
     let level = try await client.upgrade(force: force && before.newestLevel >= .durationUnits)

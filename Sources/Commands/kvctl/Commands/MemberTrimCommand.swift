@@ -16,19 +16,12 @@ struct MemberTrimCommand: AsyncParsableCommand {
       """)
 
   @Argument(help: "The highest node ID to keep.") var last: NodeIDArgument
-  @Option(
-    help: ArgumentHelp(
-      "Authenticate as root with the secret in this directory (see kvctl cluster secret).",
-      valueName: "dir"))
-  var secret: String?
+  @OptionGroup var secret: SecretOption
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let dialer = Dialer()
-    if let secret {
-      try dialer.encrypt(ClientCertificates(rootOf: ClusterSecretDirectory(secret).loadCA()))
-    }
+    let dialer = try secret.dialer()
     InterruptSignal.watch()
     var changes: [String] = []
     try await MembershipPlan.trim(above: NodeID(last.number))
@@ -41,5 +34,22 @@ struct MemberTrimCommand: AsyncParsableCommand {
       $0.member("changes", changes)
     }
     try Printer.print(as: output.format, json: json, ["no member has an ID above \(last.number)"])
+  }
+}
+
+/// Lets the Helm chart's hooks authenticate, whatever has become of root's password.
+struct SecretOption: ParsableArguments {
+  @Option(
+    help: ArgumentHelp(
+      "Authenticate as root with the secret in this directory (see kvctl cluster secret).",
+      valueName: "dir"))
+  var secret: String?
+
+  func dialer() throws -> Dialer {
+    let dialer = Dialer()
+    if let secret {
+      try dialer.encrypt(ClientCertificates(rootOf: ClusterSecretDirectory(secret).loadCA()))
+    }
+    return dialer
   }
 }

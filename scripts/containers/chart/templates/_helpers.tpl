@@ -136,3 +136,50 @@ resources:
   requests:
     storage: {{ quote .size }}
 {{- end }}
+
+{{- /* A hook that runs kvctl as root. Takes the chart's context and the job. */}}
+{{- define "quoin.hook" }}
+{{- $job := last . }}
+{{- with first . }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "quoin.name" . }}-{{ $job.name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quoin.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ $job.hooks }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: {{ $job.retries }}
+  # Below Helm's default timeout, so that nothing is changed after Helm has reported a failure.
+  activeDeadlineSeconds: 240
+  template:
+    metadata:
+      labels:
+        {{- include "quoin.labels" . | nindent 8 }}
+        app.kubernetes.io/component: {{ $job.name }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      {{- include "quoin.pod" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: {{ $job.name }}
+          {{- include "quoin.container" . | nindent 10 }}
+          command:
+            - kvctl
+            {{- range $job.arguments }}
+            - {{ quote . }}
+            {{- end }}
+            - --secret
+            - /etc/quoin-secret
+            - --endpoints
+            - {{ include "quoin.founders" . | replace "," ":7379," }}:7379
+          resources:
+            requests: {cpu: 50m, memory: 128Mi}
+            limits: {memory: 256Mi}
+          volumeMounts:
+            - {name: secret, mountPath: /etc/quoin-secret, readOnly: true}
+      volumes: {{- include "quoin.secretVolume" . | nindent 8 }}
+{{- end }}
+{{- end }}
