@@ -233,7 +233,7 @@ extension APIScenario {
     try await eventually("member \(id) is \(status ?? "removed")") {
       let view = try await http.call("GET", "/v1/cluster/members")
       return view.committed.isTrue && !view.joint.isTrue
-        && view.members.list.first { $0.id.int == id }?.memberStatus.text == status
+        && view.members.list.first { $0.id.int == id }?.standing.text == status
     }
   }
 

@@ -94,9 +94,10 @@ struct AddressMonitoringTests {
       harness.host.failingCalls = [.install]
       harness.host.flushFences()
     }
-    #expect(try standby.advance(.seconds(1)) == [.unusable("no install")])
+    #expect(try standby.advance(.seconds(1)).isEmpty)
     let replies = try holder.advance(.seconds(1))
-    #expect(replies.suffix(2) == [.lost(Term(1), .deleted), .unusable("no install")])
+    #expect(replies.last == .lost(Term(1), .deleted))
+    #expect([standby, holder].allSatisfy { $0.problem(.addressUsable).contains("no install") })
     #expect(!holder.host.isServing)
   }
 

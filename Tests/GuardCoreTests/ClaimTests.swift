@@ -149,7 +149,7 @@ struct ClaimTests {
     let replies =
       try harness.claim(1, for: .milliseconds(300)) + harness.advance(Limits.probeTimeout)
     let message = atFence ? "no opened" : "no added"
-    #expect(replies == [.refused(Term(1), .unavailable(message)), .unusable(message)])
+    #expect(replies == [.refused(Term(1), .unavailable(message))])
     #expect(harness.host.fences.isEmpty && harness.host.managed.isEmpty)
     #expect(!harness.host.isServing)
   }

@@ -166,7 +166,7 @@ struct ConditionTests {
     harness.host.sysctls["net/ipv4/conf/eth0/forwarding"] = hasFence ? 0 : 1
     #expect(try harness.open(.serve(GuardFixtures.hello())).isReady)
     _ = try harness.open(.forward([GuardFixtures.balancer()]))
-    let reason = harness.problem(.trafficPasses)
+    let reason = harness.problem(hasFence ? .trafficPasses : .addressUsable)
     #expect(reason.contains(hasFence ? "setup --balancer" : "needs the nftables fence"))
   }
 

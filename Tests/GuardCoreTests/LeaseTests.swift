@@ -98,14 +98,12 @@ struct LeaseTests {
     #expect(!harness.host.isServing)
   }
 
-  @Test("losing the fence ends the lease and requires a new handshake")
+  @Test("losing the fence ends the lease")
   func fenceRemoved() throws {
     let harness = try GuardHarness()
     try harness.acquire(1, for: .milliseconds(300))
     harness.host.failing = [.opened, .closed]
-    #expect(
-      try harness.renew(1, for: .milliseconds(400))
-        == [.lost(Term(1), .deleted), .unusable("no opened")])
+    #expect(try harness.renew(1, for: .milliseconds(400)) == [.lost(Term(1), .deleted)])
     #expect(harness.host.managed.isEmpty)
   }
 

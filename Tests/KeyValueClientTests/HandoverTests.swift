@@ -46,7 +46,9 @@ struct HandoverTests {
     let vip = try await ScriptedServer.start { number, _ in
       number == 0
         ? .reply(202, #"{"term":7}"#, headers: ["X-Node: 1"])
-        : .ok(number < 3 ? #"{"term":8,"leader":1}"# : #"{"term":9,"leader":2}"#)
+        : .ok(
+          #"{"newest_level":7,"#
+            + (number < 3 ? #""term":8,"leader":1}"# : #""term":9,"leader":2}"#))
     }
     #expect(try await KeyValueClient.of([vip]).transferLeadership(to: nil) == NodeID(2))
   }

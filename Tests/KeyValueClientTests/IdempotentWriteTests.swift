@@ -17,6 +17,16 @@ private func serverRejectingKeys(_ status: Int, _ code: String, _ message: Strin
   }
 }
 
+extension ScriptedServer {
+  /// A server that rejects the first write's idempotency key, so that the client sends it again
+  /// without one.
+  static func rejectingKeys(then action: Action) async throws -> ScriptedServer {
+    try await start { number, _ in
+      number == 0 ? .rejection(429, "overloaded", "no room for another Idempotency-Key") : action
+    }
+  }
+}
+
 extension ScriptedServer.Action {
   static func rejection(_ status: Int, _ code: String, _ message: String) -> Self {
     .reply(

@@ -7,22 +7,21 @@ import Testing
 
 @Suite("Retries: what is sent again, and what never is", .serialized, .realTime)
 struct RetryTests {
-  @Test("pitfall 60: a put whose reply was lost is sent once, and its outcome is unknown")
+  @Test("pitfall 60: a put without a key whose reply was lost is unknown, and sent once")
   func lostReply() async throws {
-    let server = try await ScriptedServer.start { _, _ in .rawThenReset("") }
+    let server = try await ScriptedServer.rejectingKeys(then: .rawThenReset(""))
     let error = await failure { () throws(ClientError) in
       try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value)
     }
     #expect(error?.outcome == .unknown)
     #expect(error?.code == .connectionLost)
-    #expect(server.writeCount == 1)
+    #expect(server.writeCount == 2)
   }
 
-  @Test("pitfall 60: a transaction cut off in the middle of its reply is sent once")
+  @Test("pitfall 60: a transaction without a key whose reply is cut off is sent once")
   func lostTransactionReply() async throws {
-    let server = try await ScriptedServer.start { _, _ in
-      .rawThenReset("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"succee")
-    }
+    let server = try await ScriptedServer.rejectingKeys(
+      then: .rawThenReset("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{\"succee"))
     let transaction = Transaction(
       compare: [], success: [.put(Put(key: ClientFixtures.key, value: ClientFixtures.value))],
       failure: [])
@@ -30,7 +29,7 @@ struct RetryTests {
       try await KeyValueClient.of([server]).transact(transaction)
     }
     #expect(error?.outcome == .unknown)
-    #expect(server.writeCount == 1)
+    #expect(server.writeCount == 2)
   }
 
   @Test("a put that its caller made idempotent is sent again after a lost reply")
@@ -120,14 +119,14 @@ struct RetryTests {
     #expect(server.requests.count == 2)
   }
 
-  @Test("a put that succeeded with a reply nobody can read is unknown, and sent once")
+  @Test("a put without a key whose reply is unreadable is unknown, and sent once")
   func unreadableSuccess() async throws {
-    let server = try await ScriptedServer.start { _, _ in .ok(#"{"revi"#) }
+    let server = try await ScriptedServer.rejectingKeys(then: .ok(#"{"revi"#))
     let error = await failure { () throws(ClientError) in
       try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value)
     }
     #expect(error?.outcome == .unknown)
-    #expect(server.writeCount == 1)
+    #expect(server.writeCount == 2)
   }
 
   @Test("a reply above the limit is cut off, not collected")

@@ -139,9 +139,9 @@ struct RoutingTests {
     #expect(item?.value == ClientFixtures.value)
   }
 
-  @Test("a put that hangs is given up as unknown and not sent to anybody else")
+  @Test("a put without a key that hangs is unknown, and is not sent to another node")
   func hangingPut() async throws {
-    let dead = try await ScriptedServer.start { _, _ in .hang }
+    let dead = try await ScriptedServer.rejectingKeys(then: .hang)
     let alive = try await ScriptedServer.start { _, _ in .ok(#"{"revision":7}"#) }
     let error = await failure { () throws(ClientError) in
       try await KeyValueClient.of([dead, alive], replyTimeout: .milliseconds(50)).put(

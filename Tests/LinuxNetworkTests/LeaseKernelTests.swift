@@ -115,7 +115,8 @@ extension KernelTests {
         let host = lab.hosts[0]
         // Add the address as a lease does, but without the tag, as on kernels before 5.18.
         try host.ip(
-          "address add \(vip)/128 dev eth0 valid_lft 30 preferred_lft 0 nodad noprefixroute")
+          "address add \(vip)/128 dev eth0 valid_lft 30 preferred_lft 0 nodad noprefixroute "
+            + "metric \(0x4000_0001)")
         return try host.withNamespace {
           [try !host.clean([vip]).isEmpty, try host.has(vip)]
         }

@@ -142,7 +142,7 @@ struct HandshakeTests {
   @Test("the acceptor validates a hello", arguments: cases)
   func validate(_ item: TestCase) {
     let expected: Handshake.Response =
-      item.rejection.map { .refused($0) } ?? .welcome(.first, item.view.identity)
+      item.rejection.map { .refused($0) } ?? .welcome(.oldestLive, item.view.identity)
     #expect(Handshake.validate(item.hello, against: item.view) == expected)
   }
 

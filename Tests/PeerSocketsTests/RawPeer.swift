@@ -108,7 +108,7 @@ private final class HandshakeAcceptingHandler: ChannelInboundHandler {
 
   func channelActive(context: ChannelHandlerContext) {
     var writer = ByteWriter()
-    Handshake.write(.welcome(.first, identity), to: &writer)
+    Handshake.write(.welcome(.newest, identity), to: &writer)
     // The response can be sent without reading the hello first.
     context.channel.writeAndFlush(ByteBuffer(bytes: writer.bytes), promise: nil)
   }

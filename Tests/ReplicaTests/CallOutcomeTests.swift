@@ -93,20 +93,17 @@ struct CallOutcomeTests {
     #expect(replicas[successor].replica.store.revision == before.next)
   }
 
-  @Test("pitfall 60: a forward is unknown when its connection breaks, and is not sent twice")
+  @Test("pitfall 60: a forward that was lost with its connection is applied once")
   func forwardLost() {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
-    let follower = followers[0]
+    let (follower, before) = (followers[0], replicas[leader].replica.store.revision)
     let tag = replicas.send(follower, .put("a", "1"))
     replicas.loseInFlight()
     let loss = PeerDisconnect(direction: .outgoing, reset: true, unsent: [])
     replicas.step(follower, .linkLost(NodeID(UInt64(leader)), loss))
-    #expect(replicas.error(follower, tag)?.code == .connectionLost)
-    #expect(replicas.error(follower, tag)?.outcome == .unknown)
-    let forwards = replicas.sent.filter {
-      if case .forward = $0.1.frame { $0.from == NodeID(UInt64(follower)) } else { false }
-    }
-    #expect(forwards.count == 1)
+    replicas.advance(.milliseconds(100))
+    #expect(replicas.isWritten(follower, tag))
+    #expect(replicas[leader].replica.store.revision == before.next)
   }
 
   @Test("a forwarded transfer or snapshot has an unknown outcome if the connection breaks")
@@ -155,10 +152,11 @@ struct CallOutcomeTests {
     #expect(replicas[leader].replica.store.revision == before.next)
   }
 
-  @Test("after a disconnect, unsent calls are retried and sent ones have an unknown outcome")
+  @Test("after a disconnect, sent and unsent writes are each applied once")
   func unsentOfALostLink() throws {
     var (replicas, leader, followers) = ReplicaTestCluster.withLeader()
     let (follower, peer) = (followers[0], NodeID(UInt64(leader)))
+    let before = replicas[leader].replica.store.revision
     let first = replicas.send(follower, .put("a", "1"))
     let second = replicas.send(follower, .put("b", "2"))
     let frame = try #require(replicas.sent.last { $0.from == NodeID(UInt64(follower)) }).1.frame
@@ -166,8 +164,8 @@ struct CallOutcomeTests {
     replicas.step(
       follower, .linkLost(peer, PeerDisconnect(direction: .outgoing, reset: true, unsent: [frame])))
     replicas.advance(.milliseconds(100))
-    #expect(replicas.error(follower, first)?.outcome == .unknown)
-    #expect(replicas.isWritten(follower, second))
+    #expect(replicas.isWritten(follower, first) && replicas.isWritten(follower, second))
+    #expect(replicas[leader].replica.store.revision == before.next.next)
   }
 
   @Test("an answer to a call that ended already is ignored")

@@ -80,8 +80,8 @@ struct FeatureLevelTests {
 
     for node in 1...3 { replicas[node].storage.isStalled = false }
     replicas.advance(.seconds(1))
-    #expect(
-      writes.allSatisfy { replicas.isWritten($0, $1) } && replicas[leader].replica.holdsAddress)
+    #expect(writes.allSatisfy { replicas.isWritten($0, $1) })
+    #expect((1...3).count { replicas[$0].replica.holdsAddress } == 1)
   }
 
   @Test("a program that does not know the level stops before it applies what follows")

@@ -140,7 +140,7 @@ struct StoreMaintenanceTests {
       for node in [leader, follower] {
         let tag = replicas.call(node, request)
         let error = try #require(replicas.error(node, tag))
-        #expect(error.code == .diskFull && error.outcome == .notApplied && !error.retryable)
+        #expect(error.code == .memoryFull && error.outcome == .notApplied && !error.retryable)
         #expect(error.message.contains("memory.limit") && error.message.contains("kvctl compact"))
       }
     }

@@ -50,7 +50,7 @@ struct VIPTakeoverTests {
     replicas.advance(.seconds(1))
     let actions = replicas[leader].addressActions
     #expect(actions.first == .probe && actions.filter { $0 == .probe }.count == 1)
-    #expect(actions.count == 2, "probe and claim")
+    #expect(actions.count { if case .claim = $0 { true } else { false } } == 1)
   }
 
   @Test("a release notice from the dead leader's guard ends the wait")

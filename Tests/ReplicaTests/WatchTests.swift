@@ -225,7 +225,7 @@ struct WatchTests {
       Issue.record("it did not end")
       return
     }
-    #expect(error.code == .compacted && error.message.contains("\(newest.next.number)"))
+    #expect(error.code == .compacted && error.message.contains("\(newest.number)"))
   }
 
   @Test("a wait for a key needs no history, unless the key has gone")

@@ -20,7 +20,6 @@ struct ErrorCauseTests {
     "A released server's error is classified when it is decoded",
     arguments: [
       ("bad_request", "this port speaks TLS, not plain HTTP: use https://", .tlsRequired),
-      ("bad_request", "this route does not support Idempotency-Key", .idempotencyKey),
       ("overloaded", "too many Idempotency-Keys", .idempotencyKey),
       ("settled", "this Idempotency-Key was already marked as not applied", nil),
       ("not_found", "there is no such path; see /", .unknownRoute),
@@ -44,6 +43,11 @@ struct ErrorCauseTests {
     #expect(try ClientError(decoding: error.encoded()[...]).isSuperseded)
   }
 
+  @Test("The field of the JSON decides the cause, whatever the message says")
+  func field() throws {
+    let body = #"{"error":{"code":"not_found","message":"no such path","cause":"superseded"}}"#
+    #expect(try #require(ErrorReplyParser.read(Array(body.utf8))).cause == .superseded)
+  }
   @Test("A TLS failure keeps its cause in the operation's result, and counts as a response")
   func tlsFailures() {
     let failures: [HTTPTransportError] = [

@@ -124,7 +124,7 @@ package enum SimulatorExemption: String, Exemption {
     case .addressScenarioUnderClockDrift: (65, 0, 130)
     case .laggingReaderStops: (8, 80, 16)
     case .outcomeHiddenBySnapshot: (45, 80, 240)
-    case .retryAtFullLeader: (100, 80, 200)
+    case .retryAtFullLeader: (200, 80, 240)
     case .idleEndNotRecorded: (16, 0, 35)
     case .backupsOfLaterEpoch, .recoveredEntriesRestored: (8, 0, 60)
     case .previousValuesCompacted: (8, 80, 16)

@@ -21,7 +21,8 @@ package import Determinism
 /// - Old data directories: restored on one node, while all others have its data.
 /// - Lease reads: on no, some or all nodes, if clock drift is within bounds.
 /// - Large requests: in one seed of eight, 100 puts or 400 keys per command.
-/// - Feature level: usually the newest, otherwise the previous one, or the stored data of any earlier.
+/// - Feature level: usually the newest, otherwise the previous one, or the stored data of any
+///   earlier.
 /// - Witness: none, or one of three or more voters.
 /// - Service addresses: 0, 2 or 6, optionally with a group, a managed unit, a failing hook and
 ///   load balancers.

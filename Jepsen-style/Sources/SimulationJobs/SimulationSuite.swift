@@ -16,13 +16,13 @@ package enum SimulationSuite: String, CaseIterable, Sendable {
     case .default:
       [
         Self.seeds(1...50, .hosts), Self.seeds(1...500, .swarm), Self.seeds(1...100, .quotas),
-        Self.seeds(1...60, .files), Self.seeds(1...100, .backups),
+        Self.seeds(1...60, .files), Self.seeds(1...100, .backups), Self.seeds(1...40, .upgrades),
       ]
     case .landing:
       [
         [.orders], [.deaths], Self.seeds(51...100, .hosts), Self.seeds(501...600, .swarm),
         Self.seeds(1...100, .disks), Self.seeds(1...150, .machines), Self.seeds(1...100, .members),
-        Self.seeds(1...250, .network), Self.seeds(1...20, .calm),
+        Self.seeds(1...250, .network), Self.seeds(1...20, .calm), Self.seeds(41...140, .upgrades),
         // Larger clusters rarely tear the same write on a majority.
         Self.seeds(1...60, .disks, nodes: 1), Self.seeds(1...60, .disks, nodes: 2),
         Self.seeds(61...160, .files), Self.seeds(1...30, .files, nodes: 1),

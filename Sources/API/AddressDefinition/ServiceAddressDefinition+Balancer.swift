@@ -76,7 +76,8 @@ extension ServiceAddressDefinition.Balancer: DefinitionRecord {
       "Each is IP:PORT or IP:PORT=WEIGHT. Weights are 0 (draining) to 1000."
     ).clears("drained"),
     .init("backend_prefix", \.backendPrefix, "Prefix of keys whose values are further backends."),
-    .init("mode", \.mode, "Address translation or direct server return.").defaults(to: Mode.nat),
+    .init("mode", \.mode, "Address translation or direct server return.").defaults(to: Mode.nat)
+      .hidingDefault(),
     .init("affinity", \.affinity, "Whether a client address stays on one backend.")
       .defaults(to: Affinity.connection).hidingDefault(),
     .init("fallback", \.fallback, "IP:PORT to use while no backend is active."),

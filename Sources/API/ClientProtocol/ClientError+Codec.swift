@@ -25,7 +25,9 @@ extension ClientError: BinaryCoded {
       leader = LeaderHint(
         id: NodeID(try reader.readUInt64()), client: try reader.readText(limit: Limits.text))
     }
-    self.init(code, message, outcome: outcome, retryable: retryable, leader: leader)
+    self.init(
+      code, message, outcome: outcome, retryable: retryable, leader: leader,
+      cause: Cause(releasedMessage: message, code: code))
   }
 }
 

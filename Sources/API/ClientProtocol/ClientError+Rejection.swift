@@ -111,8 +111,8 @@ extension ClientError {
 
   private static let serviceConflict =
     "a grouped address, a source address or a systemd unit can belong to only one service "
-    + "address. The unit cannot be changed: remove the service address (`kvctl address rm`) and add "
-    + "it again"
+    + "address. The unit cannot be changed: remove the service address (`kvctl address rm`) and "
+    + "add it again"
 
   private static let serviceOutdated =
     "the service address was changed concurrently, or one of its addresses is still being "

@@ -1,6 +1,6 @@
 internal import CNghttp2
 
-/// HTTP2Limits the frames that flow control does not. It reads the frame headers ahead of libnghttp2,
+/// Limits the frames that flow control does not. It reads the frame headers ahead of libnghttp2,
 /// whose own limits vary by version, and which does not report the frames that it ignores.
 struct HTTP2FrameLimiter {
   static let headerBytes = 9

@@ -3,8 +3,8 @@ internal import ClientProtocol
 internal import EntryFormat
 internal import RaftTypes
 
-/// The frame type on the wire. `response` is the handshake response, `chunkRequest` and `chunkReply`
-/// carry snapshot repair chunks, and `lastWord` is a `SignedAddressReleaseNotice`.
+/// The frame type on the wire. `response` is the handshake response, `chunkRequest` and
+/// `chunkReply` carry snapshot repair chunks, and `lastWord` is a `SignedAddressReleaseNotice`.
 package enum FrameKind: UInt8, Sendable, CaseIterable {
   case hello = 1
   case response = 2

@@ -146,8 +146,8 @@ enum MessageFormat {
     write(reply.mark, to: &writer)
     writer.write(reply.applied.number)
     writer.write(reply.needsState)
-    // `stickiness` is how long the follower promises not to vote. Write it only if it is nonzero, so
-    // that older builds can still decode the reply when lease reads are disabled.
+    // `stickiness` is how long the follower promises not to vote. Write it only if it is nonzero,
+    // so that older builds can still decode the reply when lease reads are disabled.
     let hasVotePromise = reply.stickiness > .zero
     writer.write(
       (reply.isFit ? HeartbeatFlags.isFit : 0) | (reply.isFallback ? HeartbeatFlags.isFallback : 0)

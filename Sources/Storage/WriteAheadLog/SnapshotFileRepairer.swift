@@ -49,8 +49,8 @@ public struct SnapshotFileRepairer<Files: FileSystem> {
     }
   }
 
-  /// Reads up to `storedChunkSize` bytes of the local snapshot file for a peer that is repairing the same
-  /// snapshot. The bytes are not verified here, because the peer checks them.
+  /// Reads up to `storedChunkSize` bytes of the local snapshot file for a peer that is repairing
+  /// the same snapshot. The bytes are not verified here, because the peer checks them.
   public static func storedChunk(
     _ files: Files, _ position: LogPosition, at offset: Int
   ) throws(LogError) -> [UInt8] {

@@ -87,7 +87,7 @@ struct PlantedData: Sendable {
     state += addresses.addresses.list.map(\.definition)
     state += addresses.nodes.list.filter(\.drained.isTrue).map(\.node)
     state += try await root.call("GET", "/v1/cluster/members").members.list
-      .flatMap { [$0.id, $0.memberStatus, $0.client, $0.peer] }
+      .flatMap { [$0.id, $0.standing, $0.client, $0.peer] }
     guard includesKeys else { return state }
     let keys = try await root.call("GET", "/v1/kv")
     return try await state + [keys.revision, keys.items] + root.leases().map(JSON.number)

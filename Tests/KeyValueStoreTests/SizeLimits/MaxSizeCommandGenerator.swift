@@ -155,8 +155,7 @@ struct MaxSizeCommandGenerator {
       return addUserAndRole + [.auth([.setPassword(user, pick([Self.password, nil]))])]
     case .removeUser: return addUserAndRole + [.auth([.removeUser(user)])]
     case .grantRole: return addUserAndRole + [grantRole]
-    case .revokeRole:
-      return addUserAndRole + [grantRole, .auth([.revoke(role: role, from: user)])]
+    case .revokeRole: return addUserAndRole + [grantRole, .auth([.revoke(role: role, from: user)])]
     case .addRole: return [.auth([.addRole(Self.name("\(random.next())"))])]
     case .removeRole: return addUserAndRole + [.auth([.removeRole(role)])]
     case .permit: return addUserAndRole + [permit]

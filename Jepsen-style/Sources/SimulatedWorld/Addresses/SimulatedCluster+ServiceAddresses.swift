@@ -223,7 +223,8 @@ extension SimulatedCluster {
       let assignment = entry.hold.map { "\($0.number) of \($0.node), recalled: \($0.isRevoked)" }
       note(
         "!!",
-        "\(address): \(assignment ?? "free"), wish \(entry.requestedHolder?.number ?? 0), at \(holders)"
+        "\(address): \(assignment ?? "free"), requested \(entry.requestedHolder?.number ?? 0), "
+          + "at \(holders)"
       )
     }
     for candidate in leader?.process?.replica.serviceOverview?.candidates ?? [] {

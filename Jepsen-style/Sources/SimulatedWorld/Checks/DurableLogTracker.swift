@@ -54,6 +54,11 @@ struct DurableLogTracker {
   /// Whether the durable log extends to `index`, counting compacted entries.
   func reaches(_ index: LogIndex) -> Bool { index.distance(from: base) <= terms.count }
 
+  /// Whether another entry is durable at the index of `position`.
+  func conflicts(with position: LogPosition) -> Bool {
+    position.index > base && reaches(position.index) && !contains(position)
+  }
+
   /// Whether this exact entry is durable. False for entries at or before `base`.
   func contains(_ position: LogPosition) -> Bool {
     let offset = position.index.distance(from: base) - 1

@@ -264,7 +264,7 @@ struct SafetyOracle {
       return
     }
     throw SimulationViolation(
-      "untrue transfer: \(reply.header.node) reports \(node), which has not won \(reply.header.term)"
+      "false transfer: \(reply.header.node) reports \(node), which has not won \(reply.header.term)"
     )
   }
 

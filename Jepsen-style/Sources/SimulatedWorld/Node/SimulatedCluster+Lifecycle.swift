@@ -100,7 +100,8 @@ extension SimulatedCluster {
   private func checkRecovery(
     _ node: SimulatedNode, _ log: WriteAheadLog<SimulatedDisk>, _ recovery: Recovery
   ) throws(SimulationViolation) {
-    guard node.preservesSyncedEntries(log.last) else {
+    let snapshot = recovery.snapshot?.descriptor.position
+    guard node.preservesSyncedEntries(log.last, snapshot: snapshot) else {
       throw SimulationViolation(
         "\(node.id) had synced \(node.synced), after the crash its log ends at \(log.last)")
     }
@@ -185,7 +186,7 @@ extension SimulatedCluster {
       node.synced = process.storage.synced
       node.hardState = process.storage.hardState ?? node.hardState
     }
-    node.recordInterruptedOverwrite(process.storage.replacing)
+    node.recordInterruptedOverwrite(by: process.storage)
   }
 
   private func crashSnapshots(_ process: NodeProcess) {

@@ -92,7 +92,7 @@ extension SimulatedCluster {
       try runIteration(node)
       note("\(node.id)", "ends: \(error)")
       node.disk.crash()
-      node.recordInterruptedOverwrite(process.storage.replacing)
+      node.recordInterruptedOverwrite(by: process.storage)
       removeProcess(node)
       schedule(.start(node.nodeIndex), in: .milliseconds(200))
       return

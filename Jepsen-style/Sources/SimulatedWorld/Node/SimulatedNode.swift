@@ -38,6 +38,8 @@ final class SimulatedNode {
   /// The first index that was being overwritten when the process crashed. Recovery may find either
   /// the old or the new entries.
   private(set) var replacedFrom: LogIndex?
+  /// The durable entries when the process last ended.
+  private var logAtExit: DurableLogTracker?
   var hardState = HardState.blank
   /// The node's vote in each term, across restarts. It must never vote twice in a term (pitfall 2).
   var votes = SortedMap<Term, NodeID>()
@@ -133,21 +135,24 @@ final class SimulatedNode {
     (copy.acknowledged, copy.served) = (acknowledged, served)
     (copy.mustReplaceDisk, copy.logEndBeforeRollback) = (mustReplaceDisk, logEndBeforeRollback)
     copy.lastConfiguration = process.flatMap(MembershipAtLogIndex.init) ?? lastConfiguration
-    copy.replacedFrom = replacedFrom
-    copy.recordInterruptedOverwrite(process?.storage.replacing)
+    (copy.replacedFrom, copy.logAtExit) = (replacedFrom, logAtExit)
+    if let process { copy.recordInterruptedOverwrite(by: process.storage) }
     return copy
   }
 
-  /// Records that the process died while overwriting its log from `index` on. Does nothing for nil.
-  func recordInterruptedOverwrite(_ index: LogIndex?) {
-    guard let index else { return }
+  /// Records what the process was overwriting when it died.
+  func recordInterruptedOverwrite(by storage: SimulatedStorageWorker) {
+    logAtExit = storage.durable
+    guard let index = storage.replacing else { return }
     replacedFrom = min(index, replacedFrom ?? index)
   }
 
   /// Whether a recovered log ending at `last` has every synced entry, apart from those being
   /// overwritten.
-  func preservesSyncedEntries(_ last: LogPosition) -> Bool {
+  func preservesSyncedEntries(_ last: LogPosition, snapshot: LogPosition?) -> Bool {
     if last >= synced { return true }
+    // A received snapshot supersedes a log that conflicts with it, even one of a later term.
+    if last == snapshot, logAtExit?.conflicts(with: last) == true { return true }
     guard let replacedFrom else { return false }
     return replacedFrom <= synced.index && last.index >= replacedFrom.previous
   }

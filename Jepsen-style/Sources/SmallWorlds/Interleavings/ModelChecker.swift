@@ -20,8 +20,8 @@ package struct ModelChecker {
     package fileprivate(set) var depth = 0
     /// The number of new states at each depth.
     package fileprivate(set) var layers: [Int] = []
-    /// The highest number of entries committed in any execution. `maxLeaderships` is the highest number
-    /// of terms with a leader in any execution.
+    /// The highest number of entries committed in any execution. `maxLeaderships` is the highest
+    /// number of terms with a leader in any execution.
     package fileprivate(set) var maxCommitted = 0
     package fileprivate(set) var maxLeaderships = 0
     /// Whether the state space was exhausted before the depth limit.

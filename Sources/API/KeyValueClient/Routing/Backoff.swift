@@ -1,7 +1,7 @@
 internal import Determinism
 
-/// Exponential backoff between retries, from `first` up to the cap `maximum`. Each delay is jittered
-/// between 50 and 100 percent so that clients that failed together do not retry together.
+/// Exponential backoff between retries, from `first` up to the cap `maximum`. Each delay is
+/// jittered between 50 and 100 percent so that clients that failed together do not retry together.
 public struct Backoff: Hashable, Sendable {
   public var first: Duration
   public var maximum: Duration

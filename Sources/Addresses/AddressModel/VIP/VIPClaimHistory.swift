@@ -85,8 +85,8 @@ package struct VIPClaimHistory: Hashable, Sendable {
   /// a quorum's last contact with any leader. Only claims from terms before `term` are considered.
   ///
   /// If a leader acquired the address, all claims before its own had already ended. Every remaining
-  /// claim contributes its `releaseDelay`, unless it was released or belongs to `node`, which gave up the
-  /// address when it lost leadership.
+  /// claim contributes its `releaseDelay`, unless it was released or belongs to `node`, which gave
+  /// up the address when it lost leadership.
   /// - Parameter released: A claim known to be released, although the release is not in the log
   ///   yet.
   package func releaseDelay(

@@ -4,14 +4,15 @@ internal import Determinism
 /// Tracks the leases ("subleases") that the leader grants on service address assignments: which may
 /// be renewed, and which have certainly expired.
 ///
-/// A holder may serve its address for the duration `releaseDelay` after sending a renewal request. The
-/// leader grants the request only after a quorum has acknowledged a heartbeat sent after the
+/// A holder may serve its address for the duration `releaseDelay` after sending a renewal request.
+/// The leader grants the request only after a quorum has acknowledged a heartbeat sent after the
 /// request arrived. If an earlier leader granted a renewal, some voter in that quorum voted for the
 /// current leader afterwards, so the request was sent before the current leader's election.
 ///
 /// Expiry is therefore measured from this leader's election or from the assignment's last renewal,
-/// whichever is later. The assignment has expired once `releaseDelay` plus an allowance for clock drift
-/// has passed. It ends immediately if the holder or the holder's vipguard reports the release.
+/// whichever is later. The assignment has expired once `releaseDelay` plus an allowance for clock
+/// drift has passed. It ends immediately if the holder or the holder's vipguard reports the
+/// release.
 ///
 /// After proposing to end an assignment, the leader never renews that assignment in the same term.
 /// A later leader grants renewals only after applying all entries that were in its log when it was

@@ -70,8 +70,8 @@ struct PathProber {
   }
 
   /// Sends the requests that are due, and returns the checks that have a result.
-  /// - Parameter canReceive: whether replies from `watched` would be reported. If not, silence proves
-  ///   nothing, and the checks end without a result.
+  /// - Parameter canReceive: whether replies from `watched` would be reported. If not, silence
+  ///   proves nothing, and the checks end without a result.
   mutating func step(in host: HostSnapshot, canReceive: Bool) -> [(GuardChannel, PathObservation)] {
     var results: [(GuardChannel, PathObservation)] = []
     let (now, running) = (kernel.now(), checks)

@@ -8,8 +8,8 @@ internal import RaftTypes
 // Normally, a new leader is elected only after a majority has had no leader contact for an election
 // timeout. An early election relaxes that rule. Log safety does not depend on it, but leader leases
 // do. A new leader therefore records when its voters last had contact with an earlier leader
-// (`LeaderState.lastLeaderContact`), and uses its own lease only after all earlier leaders' leases have
-// expired. Nodes with lease reads enabled never start an early election.
+// (`LeaderState.lastLeaderContact`), and uses its own lease only after all earlier leaders' leases
+// have expired. Nodes with lease reads enabled never start an early election.
 extension RaftNode {
   /// Schedules an early election if the closed connection was the leader's. Called after all
   /// messages on that connection were delivered.

@@ -7,7 +7,8 @@ public struct Settings: Hashable, Sendable {
   /// The minimum election timeout (E). A voter also rejects votes for this long after leader
   /// contact (§4.2.3, §9.6).
   public let minElectionTimeout: TimeSpan
-  /// The maximum election timeout. Timeouts are drawn from `minElectionTimeout ..< maxElectionTimeout` (§5.2).
+  /// The maximum election timeout. Timeouts are drawn from `minElectionTimeout ..<
+  /// maxElectionTimeout` (§5.2).
   public let maxElectionTimeout: TimeSpan
   public let limits: Limits
   /// Whether lease-based reads are enabled (Raft dissertation, §6.4.1). After each heartbeat,

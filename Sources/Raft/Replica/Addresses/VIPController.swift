@@ -190,8 +190,8 @@ struct VIPController: Sendable {
   }
 
   /// Queues a virtual IP action for the host. An attempt to acquire the address (`.claim`) also
-  /// discards the log entry prepared to announce its release (`releaseNotice`). The attempt can still
-  /// succeed until its lease expires, so the log must not show the address as released.
+  /// discards the log entry prepared to announce its release (`releaseNotice`). The attempt can
+  /// still succeed until its lease expires, so the log must not show the address as released.
   private func perform(_ action: VIPHostAction, _ node: inout ReplicaState) {
     if case .claim = action { node.core.releaseNotice = nil }
     node.effects.address.append(action)

@@ -93,9 +93,9 @@ package struct ServiceAddressTable: Sendable {
         return .refused(rejection)
       }
       let found: Void? = entries.update(address) { entry in
-        // Record the move request in `requestedHolder` only if the address is not already on the target node.
-        // Otherwise the request would stay pending and pull the address back to that node after a
-        // later move.
+        // Record the move request in `requestedHolder` only if the address is not already on the
+        // target node. Otherwise the request would stay pending and pull the address back to that
+        // node after a later move.
         let isOnTarget = entry.hold.map { $0.node == node && !$0.isRevoked } ?? false
         entry.requestedHolder = isOnTarget ? nil : node
       }
