@@ -2,7 +2,8 @@ package import NetworkTypes
 
 /// One field in which two definitions differ. A nil value is unset.
 package struct DefinitionChange: Hashable, Sendable {
-  /// Nil for a field of the address. An added or removed balancer has a change of `port`.
+  /// The balancer that has the field, or nil for a field of the address itself. Adding or removing
+  /// a balancer shows as a change of its `port`.
   package let balancer: ListenerPort?
   package let field: String
   package let old: String?

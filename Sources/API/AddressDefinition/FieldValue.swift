@@ -5,7 +5,7 @@ internal import RaftTypes
 /// The type of a definition's field, with the text form that flags, YAML and JSON share.
 protocol FieldValue: Sendable {
   static var fieldKind: DefinitionFieldKind { get }
-  /// Completes "must be".
+  /// The valid values, in words that complete the error message "FIELD must be …".
   static var expectedText: String { get }
   init?(fieldText: String)
   var fieldText: String { get }

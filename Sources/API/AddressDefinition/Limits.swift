@@ -12,7 +12,7 @@ enum Limits {
   static let checkCounts: ClosedRange<UInt64> = 1...100
   /// A hook needs time to start a process.
   static let minHookTime = Duration.milliseconds(100)
-  /// A successor may have to wait for the whole stop timeout.
+  /// The range of `stop_timeout`. Kept short, because a failover may wait for all of it.
   static let stopSeconds: ClosedRange<Int64> = 2...60
   /// IFNAMSIZ in linux/if.h is 16, including the NUL terminator.
   static let interfaceBytes = 15

@@ -5,7 +5,7 @@ internal import RaftTypes
 
 // Validation, and conversion to and from the replicated form.
 extension ServiceAddressDefinition {
-  /// Spells out the defaults of the common fields, as the API reports them.
+  /// Converts from the stored form. Defaults are filled in, except in fields with `hidesDefault`.
   package init(_ service: ServiceAddress) {
     let (options, address) = (service.options, "\(service.address)")
     self.init(
@@ -141,7 +141,8 @@ extension ServiceAddressDefinition {
     case (nil, _), (_, nil), (_, .program?):
       try require(startGrace == nil, "start_grace", "needs a unit and a tcp, http or https check")
     case _:
-      // Always set, so that the definition requires the level at which standbys skip the check.
+      // Store even the default, so that the definition requires the feature level at which standbys
+      // skip the check.
       service.options.startGrace = startGrace?.span ?? ServiceAddressOptions.defaultStartGrace
     }
     guard let unit else { return try require(stopTimeout == nil, "stop_timeout", "needs a unit") }
@@ -187,6 +188,6 @@ extension ServiceAddressDefinition {
 }
 
 extension Array where Element: Equatable {
-  /// Quadratic, so the caller bounds the count first.
+  /// Whether no element repeats. Takes quadratic time, so the caller must bound the count first.
   var areDistinct: Bool { indices.allSatisfy { !self[..<$0].contains(self[$0]) } }
 }

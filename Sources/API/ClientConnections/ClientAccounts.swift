@@ -42,7 +42,8 @@ package final class ClientAccounts: Sendable {
     self[.address(address ?? "unknown")]
   }
 
-  /// Whoever has something to release still refers to the account.
+  /// Drops the accounts that only the table refers to. They hold no resources, because every owner
+  /// of a resource keeps a reference to its account.
   private static func purge(_ table: inout Table) {
     for id in Array(table.accounts.keys) {
       guard var account = table.accounts.removeValue(forKey: id) else { continue }

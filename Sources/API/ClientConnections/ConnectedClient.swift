@@ -14,8 +14,8 @@ package final class ConnectedClient {
   package var certificate: Credential?
   /// Why the connection may not be used at all.
   package var denial: ClientError?
-  /// Set while the connection is above the connection limit. Returns whether it may stay for the
-  /// given user.
+  /// Set while the connection occupies a reserve slot, above the connection limit. Tries to move it
+  /// to a regular slot for the given user, and returns whether that succeeded.
   package var leaveReserve: ((ClientAccount) -> Bool)?
   private let accounts: ClientAccounts
   private var user: String?

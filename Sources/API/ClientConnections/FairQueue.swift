@@ -2,9 +2,9 @@ internal import NIOCore
 
 /// A queue in which users take turns. Each user's items stay in order.
 package struct FairQueue<User: Hashable, Item> {
-  /// No queue is empty.
+  /// Each user's waiting items. A user without items has no entry.
   private var queues: [User: CircularBuffer<Item>] = [:]
-  /// The keys of `queues`, the next one first.
+  /// The users that have items, in the order in which they are served.
   private var turns = CircularBuffer<User>()
   package private(set) var count = 0
 

@@ -41,7 +41,7 @@ package protocol HTTP2RequestServer: AnyObject {
 
 /// One request and its response.
 package protocol HTTP2RequestHandler: DrainableConnection {
-  /// Whether it may use the reserve of a budget that its own user has exhausted.
+  /// Whether the request may use a budget's reserve even if its user is over its fair share.
   var isUrgent: Bool { get }
   func start()
   func receive(_ part: UnsafeRawBufferPointer)

@@ -9,7 +9,7 @@ enum Limits {
   static let streams = 2 * watches
   /// A request that takes longer is logged.
   static let slowRequest = TimeAmount.seconds(1)
-  /// The minimum time between two log lines about one account, and about any two.
+  /// The minimum time between two log lines: about the same account, and about any accounts.
   static let accountLogInterval = TimeAmount.seconds(10)
   static let logInterval = TimeAmount.milliseconds(200)
 }

@@ -24,8 +24,8 @@ extension ClientError {
 }
 
 extension ClientError.Cause {
-  /// The cause of an error in one of the formats of 0.4.0, which have no field for it: its JSON,
-  /// and the reply to a forwarded call.
+  /// Infers the cause from an error's message, for the formats that have no field for it: the JSON
+  /// of release 0.4.0, and the reply to a forwarded call.
   package init?(releasedMessage message: String, code: ClientError.Code) {
     switch code {
     case .stopping where message.contains(StatusPhrase.superseded): self = .superseded

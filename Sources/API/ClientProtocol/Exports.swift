@@ -1,2 +1,2 @@
-// Commands and replies contain addresses, so every user of them needs their model.
+// Commands and replies contain service addresses, so importers also need `AddressModel`.
 @_exported public import AddressModel

@@ -74,7 +74,8 @@ package struct NodeInfoField: Sendable {
     setting("tls_members", "tls.members", \.memberTLS),
   ]
 
-  /// Adds what names other users, and therefore stays out of the status that clients read.
+  /// The fields that nodes exchange: `all`, plus those that name users and so are hidden from
+  /// clients.
   static let forPeers =
     all + [
       Self(

@@ -34,7 +34,7 @@ package struct NodeProcessInfo: Hashable, Sendable {
   /// The memory that counts against `memory.limit`, and that limit.
   package var memoryBytes: UInt64?
   package var memoryLimitBytes: UInt64?
-  /// The least amount by which the node's clock is ahead of the reporting node's.
+  /// A lower bound on how far the node's clock is ahead of that of the node assembling the status.
   package var clockOffsetSeconds: Int32?
   /// The settings on which voters must agree, in a normal form. A witness has no VIP.
   package var vipAddress: String?

@@ -30,7 +30,7 @@ public struct RangeQuery: Hashable, Sendable {
   /// Only for plain reads of the latest revision. Not encoded, because reads are never forwarded.
   package var selection = Selection.all
   /// Whether the store declines the read if it needs a scan or exceeds `maxBytes`. The result then
-  /// has `more` set and no items. For callers that can read a view instead; not encoded.
+  /// has `more` set and no items, and the caller reads from a `StoreView` instead. Not encoded.
   package var isShortOnly = false
   /// The maximum number of items, or nil for no client-specified limit.
   public var limit: UInt32?

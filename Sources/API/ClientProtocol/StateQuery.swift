@@ -17,7 +17,7 @@ package enum StateQuery: Hashable, Sendable {
   case writing(of: Revision)
   /// All users, roles and permissions.
   case usersAndRoles
-  /// Like `auth`, but lists at most the named user and the named role.
+  /// Like `usersAndRoles`, but lists at most the named user and the named role.
   case auth(user: String? = nil, role: String? = nil)
 }
 

@@ -35,7 +35,8 @@ extension StoreRejection {
     static let serviceUnsettled: UInt8 = 37
   }
 
-  // Every rejection is encoded as a code and one number, which is 0 if unused. A quota follows.
+  // Every rejection is encoded as a code and one number, which is 0 if unused. Only `quotaExceeded`
+  // has more: its quota follows the number.
   private var parts: (code: UInt8, number: UInt64) {
     switch self {
     case .compacted(let oldest): (WireTag.compacted, oldest.number)

@@ -54,7 +54,7 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case servicePinned(node: UInt64)
   /// The service address cannot be pinned, because it has no holder or is moving or changing.
   case serviceUnsettled
-  /// The write would exceed this quota, which has only the limit in question.
+  /// The write would exceed this quota. Of its limits, only the exceeded one is set.
   indirect case quotaExceeded(Quota)
   /// The limit on the number of quotas is reached.
   case tooManyQuotas(limit: UInt64)

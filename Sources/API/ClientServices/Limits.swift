@@ -16,8 +16,8 @@ enum Limits {
   static let tokensRevokedAtOnce = 1000
   /// Delay before retrying a call that failed because the cluster has no leader.
   static let retryDelay = TimeSpan.milliseconds(100)
-  /// How many keys of a lock's queue a request reads itself. A longer queue is looked up in the
-  /// copy that its waiters share.
+  /// How many keys of a lock's queue an acquisition reads itself. With a longer queue, it finds its
+  /// position in the shared `LockQueueMonitor` instead.
   static let shortQueueKeys: UInt32 = 16
   /// The size of a lock's queue: one page of a range read.
   static let queueKeys = 65_536
@@ -34,19 +34,21 @@ enum Limits {
   /// How long a disconnected client has to retry its request and keep its position in the lock
   /// queue.
   static let reconnectGrace = TimeSpan.seconds(1)
-  /// The same after a drain. It covers the rest of the handover, a lost SYN and gRPC's backoff.
+  /// Replaces `reconnectGrace` for a client that a drain has disconnected. It covers the rest of
+  /// the VIP handover, a lost SYN and gRPC's backoff.
   static let handoverGrace = TimeSpan.seconds(5)
   /// How long a resent lock request may take to leave the queue after its wait has ended. Clients
   /// allow two seconds for the response by default.
   static let leaveTimeout = TimeSpan.seconds(1)
-  /// Lets the replica reject a call that has just been submitted, before it counts as under way.
+  /// The delay before a drain interrupts a leadership transfer request, so that an immediate
+  /// rejection by the replica still reaches the client.
   static let interruptDelay = TimeSpan.milliseconds(1)
   /// How long a node keeps trying to remove a client's key from a lock queue after the client has
   /// stopped waiting. This must outlast a typical outage: a key left behind would stay in the queue
   /// for as long as the client renews its lease.
   static let cleanupTimeout = TimeSpan.seconds(600)
-  /// The longest delay between those attempts. The key can block its lock for this long after the
-  /// cluster has recovered.
+  /// The longest delay between attempts to remove an abandoned key from a lock queue. The key can
+  /// block its lock for this long after the cluster has recovered.
   static let maxCleanupBackoff = TimeSpan.seconds(3)
   /// Maximum number of web sessions deleted in one transaction. Each session has up to three keys.
   static let sessionsEndedAtOnce: UInt32 = 200

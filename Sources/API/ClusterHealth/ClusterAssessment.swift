@@ -7,7 +7,7 @@ package import RaftTypes
 package struct ClusterAssessment: Hashable, Sendable {
   package enum Availability: String, CaseIterable, Sendable {
     case working, failing, unknown
-    /// Of writes, at the memory limit: deletions work, and so do those that fit the reserve.
+    /// Only for writes, at the memory limit: deletions work, as do writes that fit the reserve.
     case limited
   }
 
@@ -99,7 +99,7 @@ package struct QuorumEvidence: Hashable, Sendable {
   package let voters: Int
   /// The voters that responded to the reporting node.
   package let reachable: Int
-  /// Of those, the ones whose disks work.
+  /// The number of reachable voters whose disks can store log entries.
   let storing: Int
   /// Nil unless the leader responded to the reporting node.
   let leader: NodeStatus?
@@ -131,7 +131,8 @@ package struct QuorumEvidence: Hashable, Sendable {
   var canCommit: Bool { isLed && storing >= needed }
   var isComplete: Bool { reachable == voters }
 
-  /// For the clients of the reporting node. A leader that it follows may only have been late.
+  /// Whether reads work for the reporting node's clients. Unknown if that node follows a leader but
+  /// sees no quorum, because the status responses may only have been late.
   var reads: ClusterAssessment.Availability {
     guard isLed else { return isLeaderKnown ? .unknown : .failing }
     return leader?.refusesClients == true ? .failing : .working
@@ -149,7 +150,8 @@ extension ClusterStatus {
     node.reachable && !cutOff.contains(node.id)
   }
 
-  /// The failed links between nodes that both respond. Peers take a moment to find a new process.
+  /// The failed links between responding nodes. Nodes that have just started are skipped, because
+  /// their peers take a moment to reconnect.
   var failedLinks: [(from: NodeStatus, to: NodeStatus)] {
     let settled = nodes.filter {
       isConnected($0) && $0.details?.uptimeSeconds ?? 0 >= Limits.reconnectSeconds
@@ -167,9 +169,9 @@ extension ClusterStatus {
     }.filter { !failed.contains($0.ends) }
   }
 
-  /// `canLose`, unless the next leader might not accept writes. Any voter may be elected, even one
-  /// that is out of memory. A leader may get along without a link between followers, but its
-  /// successor would not.
+  /// How many more voters may fail: `canLose`, reduced if the next leader might not accept writes.
+  /// Any voter may be elected, even one that is out of memory. A failed link between followers also
+  /// counts, because one of them may become the leader.
   var survivableFailures: Int {
     let candidates = nodes.filter { $0.isVoter && $0.reachable && $0.details?.isWitness != true }
     guard !candidates.contains(where: { $0.has(.memoryFull) }) else { return 0 }
@@ -177,7 +179,7 @@ extension ClusterStatus {
     return max(0, canLose - Self.nodes(toBlameFor: links.map { [$0.from.id, $0.to.id] }).count)
   }
 
-  /// The nodes to leave out so that none of `links` remains, the one with the most links first.
+  /// Picks nodes so that every link has one of them as an end, those with the most links first.
   static func nodes(toBlameFor links: [[NodeID]]) -> [NodeID] {
     var (links, blamed) = (links, [NodeID]())
     while let worst = links.joined().max(by: { a, b in

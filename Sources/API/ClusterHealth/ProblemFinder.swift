@@ -36,7 +36,7 @@ struct ProblemFinder {
       conditions.append(NodeCondition(.notMember, message))
     }
     conditions.removeAll { $0.message == StatusPhrase.idleCopy }
-    // The leader's conditions abridge the list of addresses.
+    // The leader's conditions only summarize address problems. Drop them if the full list is known.
     let abridged: [HealthCode] = [.addressDown, .addressUnknown, .addressNoFailover]
     let isListed = status.addresses != nil || areAddressesDisabled
     if node.has(.diskFull) { conditions.removeAll { $0.code == .diskLow } }
@@ -60,7 +60,7 @@ struct ProblemFinder {
       + "impossible, see kvctl recover plan"
   }
 
-  /// The figures that a node's own sentence lacks.
+  /// Returns the memory figures to append to a `memoryFull` message, or "" for any other code.
   private func measurement(for code: HealthCode, of node: NodeStatus) -> String {
     guard code == .memoryFull, let used = node.details?.memoryBytes,
       let limit = node.details?.memoryLimitBytes
@@ -192,7 +192,8 @@ struct ProblemFinder {
     }
   }
 
-  /// Learners are exempt, because those of a second site have settings of their own.
+  /// The settings on which voters disagree. Learners are exempt, because those at a second site
+  /// have their own settings.
   private var differingSettings: [Problem] {
     NodeInfoField.all.compactMap { field in
       guard let setting = field.setting else { return nil }

@@ -43,8 +43,8 @@ package struct StopCheck: Sendable {
       }
   }
 
-  /// Whether the others need this node to accept writes. It may only be lagging, which the status
-  /// does not show, so every voter that can store entries counts.
+  /// Whether stopping `node` could stop writes. Every voter that can store entries counts as
+  /// needed, because the status does not show which ones are lagging.
   package func costsQuorum(_ node: NodeStatus) -> Bool {
     node.isVoter && node.canStore && assessment.toleratedFailures == 0
   }
@@ -66,7 +66,8 @@ package struct StopCheck: Sendable {
     return isVIPDown ? "the VIP has no holder" : nil
   }
 
-  /// A removed node sees no leader. If it has missed its removal, only a peer's rejection shows it.
+  /// Explains why the reporting node sees no leader. It may have been removed from the cluster: if
+  /// it missed its own removal, only a peer's rejection shows that.
   package var leadershipObstacle: String {
     let exclusion = assessment.problems.first { $0.code == .notMember || $0.code == .rejected }
     guard let exclusion, let node = exclusion.node else { return "the cluster has no leader" }

@@ -120,7 +120,7 @@ package final class EtcdServer {
       methodAt: index, timeout: timeout, credential, from: client ?? unknownClient, to: output)
   }
 
-  /// For callers without a connection.
+  /// A placeholder client for calls that have no connection.
   var unknownClient: ConnectedClient { ConnectedClient(address: nil, group.accounts) }
 
   /// Begins a call of `RPCMethods.all[index]`.

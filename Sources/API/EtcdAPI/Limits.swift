@@ -131,13 +131,15 @@ enum Limits {
   static let unsentOverhead = 512
   /// Maximum total size of the requests that are incomplete or wait to run, across all clients.
   static let partialRequestBytes = 128 << 20
-  /// The least that a node with little memory allows instead: a connection's window and a message.
+  /// The floor of `partialRequestBytes` on a node with little memory: one connection's flow-control
+  /// window plus two messages.
   static let minPartialRequestBytes = HTTP2Limits.connectionWindow + 2 * messageBytes
-  /// The same for the other budgets: two pages of events.
+  /// The floor of the other node-wide memory budgets: two pages of watch events.
   static let minBudgetBytes = 2 * eventPageBytes
   /// Maximum message size of a method that needs no credentials, such as a login.
   static let anonymousMessageBytes = 16 << 10
-  /// Streams that a connection may open whatever the node's total, so that it can log in.
+  /// Streams that each connection may open even if the node's stream budget is exhausted, so that
+  /// its client can log in.
   static let guaranteedStreams = 4
   /// A drain waits for the first message of a renewal stream that is younger than this.
   static let firstRenewal = TimeAmount.seconds(1)
@@ -148,7 +150,8 @@ enum Limits {
   /// The client enlarges its window only for samples above two thirds of 64 KiB.
   static let bandwidthSampleBytes = 32 << 10
   static let bandwidthPingMilliseconds: Int64 = 5
-  /// Connections whose timers run between two polls. Each may send a ping, which takes 50 µs.
+  /// How many connections run their timer work per event-loop iteration. Each may send a ping,
+  /// which takes 50 µs.
   static let housekeepingBatch = 64
   /// A response header: a tag, a length and four 64-bit fields.
   static let responseHeaderBytes = 2 + 4 * 11

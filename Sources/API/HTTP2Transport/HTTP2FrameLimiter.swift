@@ -1,7 +1,7 @@
 internal import CNghttp2
 
-/// Limits the frames that flow control does not. It reads the frame headers ahead of libnghttp2,
-/// whose own limits vary by version, and which does not report the frames that it ignores.
+/// Rate-limits the frames that HTTP/2 flow control does not cover. It scans frame headers before
+/// libnghttp2 does, whose own limits vary by version and which does not report ignored frames.
 struct HTTP2FrameLimiter {
   static let headerBytes = 9
 

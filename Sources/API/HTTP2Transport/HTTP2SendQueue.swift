@@ -19,7 +19,7 @@ package struct HTTP2SendQueue {
   }
 
   private var segments = CircularBuffer<Segment>(initialCapacity: 2)
-  /// The bytes of the first segment that have been moved.
+  /// The bytes of the first segment that are already in DATA frames.
   private var offset = 0
   package private(set) var count = 0
   /// The headers that end the stream after the data.

@@ -23,7 +23,7 @@ package final class HTTP2Session {
   /// Input that arrived from within a callback. When a write fails, NIO reads the socket at once.
   private var deferredInput: [UInt8] = []
   private var limiter = HTTP2FrameLimiter()
-  /// The library holds one DATA item for each of these queues.
+  /// Each stream's unsent data. libnghttp2 has one pending DATA submission per queue.
   private var queues: [StreamID: HTTP2SendQueue] = [:]
   package private(set) var queuedBytes = 0
   private var output = Output()
@@ -90,7 +90,8 @@ package final class HTTP2Session {
     isStopped = true
   }
 
-  /// Errors that are not fatal concern a stream that has closed, which is reported separately.
+  /// Fails the session if a libnghttp2 result is fatal. Other errors concern a closed stream, which
+  /// is reported separately.
   private func check(_ result: Int32) {
     guard result < 0, nghttp2_is_fatal(result) != 0 else { return }
     let isInternal = result == NGHTTP2_ERR_NOMEM.rawValue
@@ -182,7 +183,7 @@ package final class HTTP2Session {
     discardQueue(of: stream)
     if let delegate { return delegate.streamClosed(stream) }
     output.closedStreams.append(stream)
-    // A reset that the client provokes costs as much as one that it sends.
+    // Count resets that the client provokes against its limit too: they cost as much as its own.
     guard code != HTTP2ErrorCode.noError.rawValue else { return }
     do { try limiter.countReset() } catch { fail(error) }
   }
@@ -203,8 +204,8 @@ package final class HTTP2Session {
     let wasEmpty = queues[stream, default: HTTP2SendQueue()].append(segment)
     if isLast { queues[stream]?.endsStream = true }
     guard wasEmpty else { return }
-    // The item ends whenever the queue is empty. A deferred item would need an open window just to
-    // report its end, and so hold back the trailers.
+    // End the DATA submission whenever the queue is empty. If deferred instead, it would need an
+    // open flow-control window just to report its end, and so hold back the trailers.
     var provider = nghttp2_data_provider()
     provider.read_callback = { _, stream, _, limit, flags, _, owner in
       var (count, isLast) = (0, false)
@@ -244,8 +245,8 @@ package final class HTTP2Session {
     }
   }
 
-  /// Returns a GOAWAY frame to write between two outputs. The library is not told, because it would
-  /// stop exchanging pings when the last stream closes, and a drain ends with one.
+  /// Returns a GOAWAY frame to write between two outputs. It bypasses libnghttp2, which would stop
+  /// exchanging pings once the last stream closes, whereas a drain ends with a ping.
   package static func goAway(lastStream: StreamID, _ error: HTTP2ConnectionError?) -> ByteBuffer {
     let reason = error?.reason ?? ""
     var frame = ByteBuffer()

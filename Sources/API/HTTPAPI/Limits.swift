@@ -131,17 +131,20 @@ package struct Limits: Hashable, Sendable {
   static let acceptBackoff = TimeAmount.milliseconds(10)
   /// The minimum time between two log lines about the connection limit, which can last for hours.
   static let limitWarningInterval = TimeAmount.seconds(30)
-  /// How long the virtual IP's connection events are collected; short compared with a heartbeat.
+  /// How long the VIP's connection events are batched; short compared with a heartbeat.
   static let flowEventInterval = TimeAmount.milliseconds(1)
   /// Connection events per iteration of the replica's loop, which must not delay a heartbeat.
   static let flowEventBatch = 256
-  /// Undelivered events beyond which new connections go unreported: four per possible connection.
+  /// With this many VIP connection events undelivered, new connections are not reported. It allows
+  /// four events for each of `connections`.
   static let queuedFlowEvents = 65_536
-  /// A longer gap between two steps of a drain is the node's fault, and is not charged to clients.
+  /// A longer gap between two steps of a drain means that the node itself stalled, so that time
+  /// does not count toward the clients' timeout.
   static let drainStall = TimeAmount.milliseconds(10)
   /// Linux's minimum TCP retransmission timeout.
   static let retransmission = TimeAmount.milliseconds(200)
-  /// Passes for which a drain assumes half-open connections if the kernel does not report them.
+  /// If the kernel does not report unfinished TCP handshakes, a drain assumes that there are some
+  /// for this many passes.
   static let blindHandshakePasses = 20
 
   /// Upper bound on the size of a response head, excluding `Allow` and `Location`: 410 bytes of
@@ -170,7 +173,8 @@ package struct Limits: Hashable, Sendable {
   static let sessionPrefixBytes = 512
   /// Maximum number of individually listed keys in one read; etcd's limit for a transaction.
   static let keysPerRead = 128
-  /// The rows of a usage report, and the clients or quotas that metrics name.
+  /// The default and maximum rows of a usage report. `usageLabels` is the number of clients or
+  /// quotas that the metrics list by name.
   static let usageRows: (standard: UInt64, maximum: UInt64) = (20, 1000)
   static let usageLabels = 10
   /// Maximum length of a new user's `roles`, including duplicates. With the user, they are the

@@ -60,8 +60,8 @@ final class GuardEventLoop {
     }
   }
 
-  /// Releases everything at once, but stays until a recent handover's SYNs are relayed. A host that
-  /// shuts down stops vipguard right after kvnode has handed over.
+  /// Releases all addresses, then keeps relaying the SYNs of a recent handover to the new holder.
+  /// During a host shutdown, vipguard is stopped right after kvnode has handed its addresses over.
   private func shutDown() throws {
     try reconciler.shutDown()
     for descriptor in [signals, listener.descriptor] { epoll.remove(descriptor) }
@@ -99,7 +99,8 @@ final class GuardEventLoop {
     reconciler.connect(GuardSocketID(socket.descriptor), process: peer.process, user: peer.user)
   }
 
-  /// Reads the sockets, and the VIP's again after each time slice spent on the others.
+  /// Reads kvnode's requests. The socket that renews the VIP's short lease is read first, and again
+  /// after each time slice spent on the other sockets.
   private func serve(_ readable: [GuardSocketID]) throws {
     let vip = reconciler.vipSocket
     if let vip, readable.contains(vip) { try drain(vip) {} }

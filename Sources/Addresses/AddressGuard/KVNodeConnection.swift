@@ -12,8 +12,8 @@ final class KVNodeConnection {
     flush()
   }
 
-  /// Sends as much as the socket takes. A closed socket is noticed when it is read, so that a reply
-  /// to a dead kvnode does not cost its release notice.
+  /// Sends queued replies until one fails. A closed socket is left for the next read to detect,
+  /// which treats kvnode as dead and so sends its release notice to the peers.
   func flush() {
     while let packet = unsent.first, socket.send(packet) {
       unsent.removeFirst()

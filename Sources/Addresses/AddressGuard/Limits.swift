@@ -5,9 +5,8 @@ enum Limits {
   /// Bounds the CPU time and log lines spent on a program that keeps deleting the routing filter.
   static let routingRepairPauseMicroseconds: UInt32 = 100_000
 
-  /// How many bytes of replies wait for a kvnode that does not read. The conditions of 256
-  /// addresses take 25 kB a second, or 550 kB with the longest reasons. systemd's watchdog restarts
-  /// a kvnode after 10 s.
+  /// The maximum bytes of replies queued for a kvnode that is not reading. Status reports for 256
+  /// addresses take 25 to 550 kB a second, and systemd's watchdog restarts a kvnode after 10 s.
   static let unsentBytes = 8 << 20
   /// How soon to retry sending to a socket that was full.
   static let sendRetry = TimeSpan.milliseconds(10)

@@ -19,7 +19,7 @@ package final class LinuxHostNetwork: HostNetwork {
   private let directBackends: DirectBackendResolver
   private let leftovers: LeftoverRemover
   private let firewall: FirewallInspector
-  /// Without it, pins are rejected.
+  /// Where pin records are stored. If nil, pin requests are rejected.
   var pins: PinDirectory?
   /// This host's MAC addresses at the last observation. Frames from them are not conflicts.
   private var ownHardware: Set<HardwareAddress> = []
@@ -256,7 +256,8 @@ package final class LinuxHostNetwork: HostNetwork {
     do { try segments.listen(for: entries) } catch { throw HostNetworkError(error) }
   }
 
-  /// Sends nothing while the fence is closed. The kernel does not check these frames itself.
+  /// Announces the address by ARP or neighbor advertisement, unless its nftables fence is closed.
+  /// That is checked here, because these raw frames bypass the fence.
   package func announce(_ address: IPAddress, on link: Link) throws(HostNetworkError) {
     // The kernel's own advertisements get the Router flag from the same setting.
     let forwarding =

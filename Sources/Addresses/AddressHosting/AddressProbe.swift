@@ -90,14 +90,14 @@ struct AddressProbe: Sendable {
     context.report(.path(report(of: current, observation)))
   }
 
-  /// In direct mode each backend must be set up for the address. With affinity, a host cannot
-  /// choose.
+  /// Whether to probe every backend. In direct mode, each needs its own setup for the address. With
+  /// client affinity, the probing host cannot choose which backend it reaches.
   private static func coversBackends(_ rule: PortForwardingRule) -> Bool {
     rule.isDirect && !rule.hasClientAffinity
   }
 
-  /// A failure may be a dead backend's that its check has not found yet, so this tries several,
-  /// both through the load balancer and directly.
+  /// Retries failed probes with several backends, both through the load balancer and directly,
+  /// because the cause may be a dead backend that its health check has not detected yet.
   private mutating func repeatFailures(of round: Round, _ context: inout HostingContext) {
     for rule in round.rules {
       let failed = round.connections.filter {

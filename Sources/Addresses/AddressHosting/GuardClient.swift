@@ -48,7 +48,7 @@ struct GuardClient: Sendable {
   private var reopenAt = Instant(nanoseconds: 0)
   private var backoff = ExponentialBackoff(from: .milliseconds(50), to: .seconds(2))
   private var conditions: [HostCondition] = []
-  /// Why the channel last closed. It stands until the next reply, or `failureExpiry`.
+  /// Why the channel last closed. Cleared by the next reply, or at `failureExpiry`.
   private var failure: String?
   private var failureExpiry = Instant.distantFuture
   private var unansweredSince: Instant?
@@ -114,7 +114,7 @@ struct GuardClient: Sendable {
     return max(confirmedUntil, unansweredSince + wait)
   }
 
-  /// A stop takes as long as the unit's processes exist, so any reply counts as progress.
+  /// Whether a supervisor is stopping its unit. That can be slow, so any reply resets the timeout.
   private var isStoppingUnit: Bool {
     if case .releasing = phase { endpoint != .vipguard } else { false }
   }
@@ -221,7 +221,7 @@ struct GuardClient: Sendable {
 
   /// Releases what is claimed or held. `phase` becomes `free` on confirmation.
   mutating func release(_ context: inout HostingContext) {
-    // A supervisor that accepts a pin starts the unit, so the reply decides what to release.
+    // Wait for a supervisor's reply to a pin request, because accepting the pin starts the unit.
     if endpoint != .vipguard, pin.isAwaitingReply { return }
     guard let term else { return }
     (phase, unansweredSince) = (.releasing(term), unansweredSince ?? context.now)
@@ -230,7 +230,7 @@ struct GuardClient: Sendable {
 
   // MARK: Replies
 
-  /// Whether the event only renews the evidence for a condition that is true.
+  /// Whether the event only repeats a host condition that is already known to be true.
   func isRepetition(_ event: HostingEvent, at now: Instant) -> Bool {
     guard event.source == id, case .reply(_, .condition(let new)) = event else { return false }
     let old = condition(new.kind, at: now)
@@ -306,7 +306,7 @@ struct GuardClient: Sendable {
       let advice = PinRecord.removalAdvice(for: record.address)
       return close(because: "\(record.address) is pinned for another cluster; \(advice)", &context)
     }
-    // A unit whose pin has ended has its whole stop timeout ahead of it.
+    // Treat the end of a unit's pin as the end of a lease, so that its stop timeout starts now.
     if pin.isPossible, record == nil, term == nil, endpoint != .vipguard { leaseEnd = context.now }
     pin.recordReply(record, rejection: rejection, at: context.now)
     guard let record else { return nil }
@@ -327,6 +327,6 @@ struct GuardClient: Sendable {
 }
 
 extension HostCondition {
-  /// A condition that holds has a reason only to warn of something.
+  /// The warning of a true condition: its `reason`, which is empty if there is nothing to warn of.
   var warning: String? { status == .isTrue && !reason.isEmpty ? reason : nil }
 }

@@ -38,6 +38,6 @@ struct HostingContext: Sendable {
 }
 
 extension Instant {
-  /// For deadlines that need no action once they have passed.
+  /// This instant if it is after `now`, otherwise `distantFuture`, so that it sets no timer.
   func ifAfter(_ now: Instant) -> Instant { self > now ? self : .distantFuture }
 }

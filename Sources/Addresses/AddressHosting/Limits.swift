@@ -11,17 +11,19 @@ enum Limits {
   /// How often the hook program and the unit's socket are looked for.
   static let fileCheckInterval = TimeSpan.seconds(1)
   static let registrationInterval = TimeSpan.milliseconds(500)
-  /// The longest prefix and part of a name, and more than any `[IPv6]:PORT=WEIGHT`.
+  /// The bytes kept of a backend registration's key (the longest prefix and part of a name) and of
+  /// its value (more than any `[IPv6]:PORT=WEIGHT`).
   static let registrationKeyBytes = 256
   static let registrationValueBytes = 64
   /// How long a standby follows a silent holder's verdicts on backends. It outlasts a failover.
   static let verdictMemory = TimeSpan.seconds(30)
   /// How old a backend's traffic counts may be. Scanning a large flow table takes seconds.
   static let trafficValidity = TimeSpan.seconds(30)
-  /// These keep the status of all backends within one peer frame, and a health remark readable.
+  /// The maximum length of a backend's remark, so that the status of all backends fits in one peer
+  /// frame, and the maximum number of backends named in a health remark.
   static let backendRemarkBytes = 160
   static let namedBackends = 4
-  /// How soon a rejected change of a held group or stop timeout is tried again.
+  /// The delay before resending a rejected change of a held address group or a unit's stop timeout.
   static let updateRetry = TimeSpan.seconds(2)
   /// How long a pin may take: to connect, probe for 4 s and stop a stray unit if it is forced.
   static let pinTimeout = TimeSpan.seconds(15)
@@ -39,7 +41,7 @@ enum Limits {
   static let firstRestartDelay = TimeSpan.seconds(30)
   /// The delay doubles up to this, so that a slow recovery gets time to finish.
   static let maxRestartDelay = TimeSpan.seconds(600)
-  /// Claims are retried every 100 ms, so this many late or stale ones are not a passing delay.
+  /// How many claims rejected as late or stale make a host ineligible. They are 100 ms apart.
   static let maxTransientRejections = 10
   /// How long an address conflict stays in a holder's status. It exceeds the usual interval between
   /// announcements, which provoke the next one.
@@ -61,8 +63,8 @@ enum Limits {
   /// How many backends are tried before a load balancer in NAT mode counts as unreachable.
   static let probedBackends = 8
 
-  /// More paths than one address can have at a time, so that those of old definitions are
-  /// forgotten.
+  /// How many network paths a probe remembers as working before it forgets them all. This exceeds
+  /// what one address can have, so only paths of old definitions cause it.
   static let rememberedPaths = 4096
 
   /// How often a healthy address is reconciled while vipguard only repeats its conditions.

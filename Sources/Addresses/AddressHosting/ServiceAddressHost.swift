@@ -40,7 +40,7 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   private var addresses = SortedMap<IPAddress, HostedAddress>()
   private var context: HostingContext
   private var isStopping = false
-  /// May be too early, because only `tick` looks at every address.
+  /// When to call `tick`. May be earlier than needed, because only `tick` recomputes it in full.
   package private(set) var nextDeadline = Instant.distantFuture
 
   package init(_ settings: Settings, seed: UInt64) {

@@ -10,7 +10,7 @@ package import RaftTypes
 package struct VIPHost: HostReconciler, Sendable {
   private enum Drain: Equatable {
     case running(VIPDrainStep)
-    /// Between the steps. A SYN that the listener dropped before vipguard captures would be lost.
+    /// Waiting for vipguard to capture SYNs. A SYN that the listener dropped earlier would be lost.
     case awaitingGuard
   }
 
@@ -38,7 +38,8 @@ package struct VIPHost: HostReconciler, Sendable {
     startDeadline = now + Limits.startTimeout
   }
 
-  /// A node waits for this before it campaigns, because its first entry states its fencing tier.
+  /// Whether vipguard has reported on this host, or the wait for it has timed out. A node campaigns
+  /// only then, because its first log entry as leader states its fencing tier.
   package var hasStarted: Bool { startDeadline == nil }
 
   package var nextDeadline: Instant {
@@ -180,7 +181,7 @@ package struct VIPHost: HostReconciler, Sendable {
     context.report(.drainVIP(step))
   }
 
-  /// The listeners go first, because vipguard makes the waiting clients repeat their SYNs.
+  /// Cancels a drain. The listeners resume first, since vipguard then makes clients resend SYNs.
   private mutating func resume() {
     guard let term = heldTerm else { return }
     drain = nil
@@ -197,8 +198,8 @@ package struct VIPHost: HostReconciler, Sendable {
 
   package var heldTerm: Term? { if case .holding(let term) = channel.phase { term } else { nil } }
 
-  /// A leader with a problem hands over. So a condition that is only unknown is none for a holder,
-  /// whose renewals vipguard still confirms.
+  /// Why this host cannot serve the VIP, which makes a leader hand over. While the VIP is held, an
+  /// unknown condition does not count, because vipguard still confirms the renewals.
   private func problem(at now: Instant) -> String? {
     func reason(_ condition: HostCondition) -> String? {
       let counts = heldTerm == nil ? condition.status != .isTrue : condition.status == .isFalse

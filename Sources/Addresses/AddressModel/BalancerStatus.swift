@@ -48,7 +48,7 @@ package struct BalancerStatus: Hashable, Sendable {
 
   package let listener: ListenerPort
   package var backends: [Backend] = []
-  /// Such as malformed registrations, each with its key.
+  /// Warnings about the load balancer, such as a malformed backend registration and its key.
   package var warnings: [String] = []
 
   package init(_ listener: ListenerPort) { self.listener = listener }

@@ -43,7 +43,7 @@ package struct LoadBalancerConfig: Hashable, Sendable {
   /// checked.
   package var check: String?
 
-  // Only the layout of feature level 5 has the remaining settings.
+  // The settings below are encoded only in the format of feature level 5 and later.
 
   /// Nil if the balancer has its address's name.
   package var name: String?
@@ -80,7 +80,7 @@ extension LoadBalancerConfig {
   var needsLevel5: Bool {
     var level4 = LoadBalancerConfig(port: port, isUDP: isUDP, seed: seed)
     (level4.backends, level4.prefix, level4.check) = (backends, prefix, check)
-    // `ServiceAddressOptions` encodes this one.
+    // `ServiceAddressOptions` encodes `resetsConnections`, so it does not need level 5's format.
     level4.resetsConnections = resetsConnections
     return self != level4 || backends.contains { $0.drainedWeight != 0 }
   }
@@ -132,7 +132,7 @@ extension LoadBalancerConfig {
 }
 
 extension ByteWriter {
-  /// One byte, as below feature level 6, or 255 and two more.
+  /// Writes a weight below 255 as one byte, and a larger one as 255 followed by a `UInt16`.
   mutating func write(weight: UInt16) {
     write(UInt8(clamping: weight))
     if weight >= UInt8.max { write(weight) }

@@ -10,16 +10,16 @@ package struct PathReport: Hashable, Sendable {
       case resolution = 1
       /// Connections through a load balancer, although its backends answer the member directly.
       case balancer
-      /// The same, but they do not.
+      /// Connections through a load balancer whose backends do not answer the member either.
       case deadBackends
       /// Connections to one backend in direct mode, although others work.
       case directBackend
     }
 
-    /// Completes "no answer to", and is the same on every member.
+    /// Names what was probed, to follow "no answer to" in a message. The same on every member.
     package let path: String
     package let kind: Kind
-    /// Whether it has ever worked from this member. Otherwise an allow-list may be the cause.
+    /// Whether the path has ever worked from this member. If not, an allow-list may be the cause.
     package let hasWorked: Bool
 
     package init(_ path: String, _ kind: Kind, hasWorked: Bool) {
@@ -27,7 +27,7 @@ package struct PathReport: Hashable, Sendable {
     }
   }
 
-  /// Stands for the cluster's VIP, which may be several addresses.
+  /// The placeholder for `address` in a report on the cluster's VIP, which may be several IPs.
   package static let vip = IPAddress.unspecified(.v4)
   package static var maxFailures: Int { Limits.pathFailures }
 

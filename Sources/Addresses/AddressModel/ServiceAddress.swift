@@ -125,6 +125,7 @@ package struct AddressAssignment: Hashable, Sendable {
   /// The time from the last evidence that an earlier holder served the address to this assignment.
   /// Nil if the leader had no evidence.
   package var downtime: TimeSpan?
+  /// Settings of earlier definitions that the holder may still use.
   package var retired: RetiredSettings?
   package var pin: AddressPin?
   /// The fencing token for hooks. Nil if the assignment was made below feature level 7, where
@@ -213,7 +214,8 @@ package struct ServiceAddressEntry: Hashable, Sendable {
     self.hold = nil
   }
 
-  /// Splits the current assignment in the history, around `downtime` that ended at `time`.
+  /// Records an outage that lasted `downtime` and ended at `time`. The history shows the current
+  /// assignment as ending before the outage and starting again after it.
   package mutating func resume(after downtime: TimeSpan, at time: LogTime) {
     guard var resumed = hold else { return }
     let start = time.milliseconds - min(time.milliseconds, downtime.milliseconds)

@@ -17,7 +17,7 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   /// Additional IP addresses that a node acquires and releases together with the primary service
   /// address.
   package var group: [IPAddress] = []
-  /// Each has a different `listener`.
+  /// The address's load balancers, each on a different port or protocol.
   package var balancers: [LoadBalancerConfig] = []
   /// A floating address on the backends' network, which the load balancers use as their source. It
   /// counts toward `maxGroupedAddresses`.
@@ -152,7 +152,8 @@ extension ServiceAddressOptions {
     for _ in 0..<(try reader.readCount(limit: PortForwardingRule.maxPerAddress)) {
       balancers.append(try LoadBalancerConfig(from: &reader, atLevel5: true))
     }
-    // A needless flag would pass the feature level check here, while older nodes reject it.
+    // Reject the flag if no setting needs it: this node would accept such a command below feature
+    // level 5 while older nodes reject it, and the replicas would diverge.
     guard needsBalancerList else { throw .unknown("flag", value: UInt64(flags)) }
     guard source == nil || group.count < Limits.groupedAddresses else {
       throw .tooLong(length: group.count + 1, limit: Limits.groupedAddresses)

@@ -57,13 +57,13 @@ public struct ServiceHealth: Hashable, Sendable {
   package var blocksTakeover = false
   /// Whether the holder may still use an earlier group or stop timeout. Sent only in reports.
   package var isReconfiguring = false
-  /// If the node is failing only because some load balancers have no backend, the number of the
-  /// others. Sent only in reports.
+  /// The number of load balancers that still have a backend, if the node is failing only because
+  /// the others have none. Sent only in reports.
   package var servedPorts: UInt8 = 0
   /// Whether probes show that clients are not served, although `state` is unknown so that the
   /// address stays. Sent only in reports.
   package var isUnreachable = false
-  /// What endangers the address on this host without stopping it. The node reports it itself.
+  /// A problem on this host that does not stop the address yet. Not sent to the leader.
   package var warning: String?
 
   public init(_ state: State, _ remark: String = "") {
@@ -139,6 +139,7 @@ package struct ServiceAddressOverview: Hashable, Sendable {
     }
   }
 
+  /// One status for each service address.
   package let lines: [AddressStatus]
   package let candidates: [Candidate]
 

@@ -2,8 +2,8 @@ internal import Determinism
 
 /// Limits on what nodes report about service addresses.
 enum Limits {
-  /// How far apart nodes may report a change of backends, however fast their checks are. They read
-  /// registrations twice a second.
+  /// The least time allowed for all nodes to report the same change of backends, however fast their
+  /// health checks are. Nodes read backend registrations twice a second.
   static let minBackendSkew = TimeSpan.seconds(2)
   /// How long a node may take to apply its assignment before it reports that it cannot serve. The
   /// address is down meanwhile, and status may be wrong for 5 s at most.
@@ -35,8 +35,8 @@ enum Limits {
   static let probeSpacing = TimeSpan.milliseconds(250)
   static let probeCost = TimeSpan.milliseconds(20)
 
-  /// Beyond 16 addresses and the VIP, routine probes slow down toward one a second while none
-  /// fails. The midpoint is the number of further addresses at which the gap is half of that.
+  /// With more addresses than this (16 and the VIP), the gap between routine probes grows toward
+  /// `probeSpacingAtRest` while none fails. It is half of that at `probeSlowdownMidpoint` more.
   static let promptlyProbedAddresses = 17
   static let probeSpacingAtRest = TimeSpan.seconds(1)
   static let probeSlowdownMidpoint: UInt64 = 8
@@ -50,14 +50,16 @@ enum Limits {
   /// How late a member's next result may be.
   static let probeSlack = TimeSpan.milliseconds(3500)
 
-  /// How long after an outage is seen a probe must fail again before the holder gives way.
+  /// How long after an outage is seen a probe must fail again before the holder gives up the
+  /// address.
   static let pathConfirmation = TimeSpan.seconds(2)
 
-  /// How often expired results are looked for while some probe fails.
+  /// How often probe results are re-evaluated, and old ones dropped, while some probe fails.
   static let pathJudgment = TimeSpan.milliseconds(250)
 
-  /// How long a node that has given way is no standby. It doubles each time, so an address that
-  /// fails on every node moves ever less often.
+  /// How long a node that gave up an address after failed probes may not take it back. The time
+  /// doubles with each repeat, so an address that fails on every node moves ever less often.
   static let pathBackoff = TimeSpan.seconds(30)...TimeSpan.seconds(960)
+  /// The most paths per address that are remembered as having worked.
   static let workedPaths = 256
 }

@@ -88,7 +88,8 @@ package final class HostingRuntime<Host: HostReconciler> {
     }
   }
 
-  /// Every renewal moves the deadline later. Waking early is cheaper than resetting the timer.
+  /// Resets the timer only for an earlier deadline. Every lease renewal moves the deadline later,
+  /// and waking too early is cheaper than resetting the timer each time.
   private func armTimer() {
     let deadline = host.nextDeadline
     guard deadline < timer?.at ?? .distantFuture else { return }

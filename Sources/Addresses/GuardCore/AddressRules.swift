@@ -8,7 +8,8 @@ package struct AddressRules: Hashable, Sendable {
   package var isFullFence: Bool
   /// Requires the full fence.
   package var forwarding: [PortForwardingRule]
-  /// Whether the fence is lifted. It can be opened meanwhile, so that it returns open.
+  /// Whether the address is pinned, which suspends its fence. The fence can be opened meanwhile, so
+  /// that no packet is dropped when the pin ends.
   package var isPinned = false
 
   package init(_ address: IPAddress, isFullFence: Bool, forwarding: [PortForwardingRule] = []) {

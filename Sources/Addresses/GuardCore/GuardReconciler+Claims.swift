@@ -56,7 +56,7 @@ extension GuardReconciler {
       } catch {
         failure = error
         for (channel, claim) in grants { abandonLease(of: channel, returningTo: claim) }
-        // Only a flush during the claim is worth another attempt.
+        // Retry only if another program flushed the ruleset during the claim.
         rules.verify()
         if isInstalled { rules.distrust() }
         if rules.state != .needsRewrite { break }

@@ -65,7 +65,7 @@ extension GuardReconciler {
         observations.request()
       }
       channel.health.backends = backends
-      // The repair budget bounds this loop.
+      // Ends because `sysctls.repair` fails once its rate limit is reached.
       while let link = try check.linkWithoutForwarding(for: channel) {
         guard channel.addresses[0].family == .v4, sysctls.repair(link) else {
           let remedy =

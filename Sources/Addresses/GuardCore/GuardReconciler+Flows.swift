@@ -95,7 +95,8 @@ extension GuardReconciler {
     channel.health.reportedBackends = rules
   }
 
-  /// A bad chunk is another host's error, so it does not end the channel.
+  /// Stores a chunk of the holder's connections on a standby. An invalid chunk is another host's
+  /// error, so it does not end the channel.
   func receiveFlows(_ bytes: [UInt8], on channel: GuardChannel) {
     guard !channel.isVIP, channel.lease == nil else { return }
     do throws(BinaryDecodingError) {

@@ -36,7 +36,8 @@ extension GuardReconciler {
     }
     do throws(HostNetworkError) { try rules.update(to: desiredRules) } catch {
       rules.verify()
-      // Unless it was a flush, the kernel rejects these load balancers, and the others can stay.
+      // If no ruleset flush caused the error, the kernel rejects these load balancers. Suspend only
+      // their channels.
       if rules.state != .needsRewrite {
         for channel in holders {
           channel.lease?.forwarding = []
@@ -49,7 +50,8 @@ extension GuardReconciler {
     for channel in holders { confirmClaim(of: channel) }
   }
 
-  /// Has the flows of a standby's load balancers deleted, behind the full fence.
+  /// Schedules the deletion of the conntrack entries that a standby's load balancers may have left.
+  /// The addresses get the full fence until then.
   func deleteStaleFlows(of channel: GuardChannel) {
     guard channel.health.foreignCopy == nil else { return }
     for address in channel.translatedAddresses {

@@ -133,7 +133,7 @@ extension GuardReconciler {
     report(channel)
   }
 
-  /// Ends the claim or the lease. The kernel follows in `commit`.
+  /// Ends the claim or the lease in memory. The next `commit` applies that to the kernel.
   func release(_ channel: GuardChannel, resetting: Bool) {
     let lease = channel.lease
     channel.phase = .free

@@ -136,7 +136,8 @@ extension GuardReconciler {
       for copy in copies where !copy.isManaged || copy.link != wanted {
         guard let reason = removeUnwanted(copy) else { continue }
         foreignCopy = reason
-        // A copy that a guard added must not answer, whereas another program's is its own affair.
+        // Fence a copy that a vipguard added, so that it cannot answer. Leave other programs'
+        // alone.
         if copy.isManaged { formerHolds.insert(address, at: kernel.now()) }
       }
     }
@@ -158,7 +159,7 @@ extension GuardReconciler {
     lease.announcements = AnnouncementSchedule(from: kernel.now())
   }
 
-  /// Returns why the copy stays, if it does.
+  /// Removes a stray copy of an address from its interface. Returns the reason if it cannot.
   func removeUnwanted(_ copy: HostObservation.Address) -> String? {
     let address = copy.network.address
     guard copy.isManaged else {

@@ -22,7 +22,7 @@ extension GuardReconciler {
     channel.releaseNotice = nil
     rejectUpdate(of: channel, because: "the address has been pinned")
     relay.resume(channel.addresses)
-    // The address goes first: the cleanup after a crash lifts the fence of a pinned address.
+    // Pin the address before lifting its fence: after a crash, cleanup lifts it for a pinned one.
     defer {
       rules.scheduleUpdate()
       reconcileRules()
@@ -35,7 +35,8 @@ extension GuardReconciler {
     return nil
   }
 
-  /// Returns why the pin stays, if it does. A host that could not keep a lease loses the address.
+  /// Turns the pin into a lease that ends at `until`, or returns why the pin stays. A host that
+  /// could not keep a lease loses the address.
   func unpin(_ channel: GuardChannel, to term: Term, until: Instant) -> String? {
     guard let lease = channel.lease, lease.isPinned else { return nil }
     guard kernel.now() < until else { return AddressClaimRejection.late.description }

@@ -32,7 +32,7 @@ extension GuardReconciler {
       batch.drained.append((channel, term))
     case .resume(let term): if channel.lease?.term == term { relay.resume(channel.addresses) }
     case .release(let term):
-      // The reply also vouches for what earlier leases have left behind their fences.
+      // `released` promises that no traffic passes, so also stop what earlier leases left behind.
       releases.addresses += channel.addresses.filter {
         released.hasFlows($0) || released.isConfigured($0)
       }
@@ -77,7 +77,7 @@ extension GuardReconciler {
     }
     let isFirst = channel.forwarding.isEmpty
     channel.forwarding = balancers
-    // Ending the channel would also stop what else the address serves.
+    // Disable only the forbidden balancer. Ending the channel would stop the other ports too.
     for (index, rule) in balancers.enumerated() where rule.isDirect && !settings.allowsDirectMode {
       channel.forwarding[index].buckets = []
     }
@@ -85,7 +85,7 @@ extension GuardReconciler {
     if isFirst, channel.lease == nil, channel.isFenced, !rules.isAbsent,
       !released.hasFlows(channel.addresses[0])
     {
-      // If a killed guard's tables were flushed, nothing else leads to its tracked flows.
+      // Once a killed guard's tables are flushed, only these rules identify its conntrack entries.
       deleteStaleFlows(of: channel)
     }
     (channel.health.backends, channel.health.reportedBackends) = ([], [])

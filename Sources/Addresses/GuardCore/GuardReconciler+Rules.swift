@@ -77,7 +77,8 @@ extension GuardReconciler {
     }
   }
 
-  /// Opens the holders' fences in one transaction, and returns the addresses that were too late.
+  /// Opens the holders' fences in one transaction. Returns the addresses whose lease deadline was
+  /// too near to open theirs.
   func openFences(of holders: [GuardChannel]) throws(HostNetworkError) -> [IPAddress] {
     var leases: [(address: IPAddress, until: Instant)] = []
     for channel in holders {
@@ -104,7 +105,7 @@ extension GuardReconciler {
     }
   }
 
-  /// Removes forwarding rules before tracked flows, and those before the full fence.
+  /// Cleans up after released addresses, in this order: forwarding rules, conntrack entries, fence.
   func cleanUp(at time: Instant) {
     if released.discardForwarding(limit: Limits.balancersPerStep) { rules.scheduleUpdate() }
     reconcileRules()

@@ -25,7 +25,7 @@ extension GuardReconciler {
   }
 
   func probe(_ placements: [AddressPlacement]) -> Bool {
-    // A probe would find the stale holder, and prevent the violation that a negative control needs.
+    // Tests that disable lease enforcement expect two holders, which a probe would prevent.
     guard settings.enforcesLeases else { return true }
     return placements.reduce(true) { areSent, placement in
       log.attempt { () throws(HostNetworkError) in
@@ -59,7 +59,8 @@ extension GuardReconciler {
     }
   }
 
-  /// A host that could not take the address has nothing to say about its path.
+  /// Starts checking the path to the channel's addresses, unless this host could not hold them: its
+  /// result would then say nothing about the holder.
   func beginPathCheck(of channel: GuardChannel) {
     guard usability(of: channel).status == .isTrue else { return }
     let known = paths.watched
@@ -82,8 +83,9 @@ extension GuardReconciler {
       for: channels.all, relaying: relay.placements, neighbors: paths.watched, in: kernel)
   }
 
-  /// The prober may have just released a rejected pin, and its clients must find this host. The
-  /// kernel answers an ARP probe only to its sender, whereas it answers an IPv6 probe to all nodes.
+  /// Schedules an announcement after another host's ARP probe, since that host may have just
+  /// released a rejected pin and its clients must find this one. IPv6 needs none, because the
+  /// kernel answers an IPv6 probe to all nodes.
   func handleProbe(for address: IPAddress) {
     guard let channel = channels[address], !channel.isVIP, let lease = channel.lease else { return }
     lease.announcements.refresh(by: kernel.now() + Limits.announcementAfterProbe)

@@ -94,7 +94,8 @@ extension GuardReconciler {
     observations.request()
   }
 
-  /// The addresses count as released until all are up, so that a failure leaves nothing behind.
+  /// Fences and adds the addresses that join a group. They are listed in `released` until all are
+  /// up, so that the usual cleanup removes them after a failure.
   private func bringUp(
     _ added: [AddressPlacement], of channel: GuardChannel, under lease: AddressLease
   )

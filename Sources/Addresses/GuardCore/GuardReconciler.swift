@@ -45,7 +45,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   var sysctls: ForwardingSysctls
   var flowCopies = FlowCopies()
   var scans = ScanSchedule()
-  /// The holders whose results from the present pass are not yet sent.
+  /// The results of the current connection scan that have not been sent to kvnode yet.
   var pendingScans: ArraySlice<PendingScan> = []
   var listener = SegmentListener()
   var relay: SYNRelay
@@ -230,7 +230,7 @@ package struct AddressReleaseError: Error, CustomStringConvertible {
 /// The addresses of ended leases, whose fences are closed in one transaction.
 struct ReleaseBatch {
   var addresses: [IPAddress] = []
-  /// Those whose connections are reset first, while the resets can still reach the clients.
+  /// The addresses whose TCP connections are reset before their fences close and block the resets.
   var resetting: [IPAddress] = []
   /// The groups that were pinned, and so have no fence to close.
   var pinned: [[IPAddress]] = []

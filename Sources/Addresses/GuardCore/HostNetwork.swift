@@ -26,7 +26,8 @@ package protocol HostNetwork: AnyObject {
     IPAddress, HardwareAddress
   )]
 
-  /// What the kernel cannot do as designed, as a phrase about the host. It stops no traffic.
+  /// A missing kernel feature that degrades the guard but stops no traffic, worded to follow "the
+  /// host". Nil if there is none.
   var limitation: String? { get }
 
   /// Whether this guard's rules are exactly as it installed them. Cheap enough for every claim.
@@ -53,7 +54,7 @@ package protocol HostNetwork: AnyObject {
   func remove(_ address: IPAddress, from link: Int32) throws(HostNetworkError)
   /// Deletes the connection tracking entries that the addresses' load balancers have translated.
   /// The kernel keeps forwarding by them after the rules are gone.
-  /// - Parameter held: those of the addresses for which other programs' translations go too.
+  /// - Parameter held: the addresses for which other programs' NAT entries are deleted too.
   /// - Returns: false if some may remain, because one call does a bounded amount of work.
   func deleteTrackedFlows(of addresses: [IPAddress], held: [IPAddress]) throws(HostNetworkError)
     -> Bool

@@ -46,9 +46,10 @@ enum Limits {
   static let announcementSpacing = TimeSpan.milliseconds(300)
   /// How many distinct lines are remembered for suppression: a few for each channel.
   static let suppressedLogLines = 1024
-  /// The VIP and 256 service addresses, twice over for those that are being replaced.
+  /// Maximum number of channels: the VIP and 256 service addresses, doubled for replacements.
   static let channels = 514
-  /// kvnode uses one socket, and opens the next before vipguard may have seen that one close.
+  /// Maximum connections. kvnode uses one, but may reconnect before vipguard sees the old one
+  /// close.
   static let sockets = 8
   /// How many addresses' terms are remembered before those without a channel are forgotten.
   static let rememberedTerms = 4096
@@ -60,7 +61,7 @@ enum Limits {
   /// How long a loop over channels may run before requests are read again. The VIP's lease can be
   /// as short as 80 ms.
   static let timeSlice = TimeSpan.milliseconds(2)
-  /// How many addresses one step adds or removes, for the same reason.
+  /// How many addresses one step adds or removes, so that lease renewals are not delayed.
   static let addressesPerStep = 32
   /// How many load balancers one step installs or removes. Installing one takes 4 to 12 ms.
   static let balancersPerStep = 1
@@ -76,7 +77,7 @@ enum Limits {
   static let cleanupStepsAtExit = 1024
   /// How often in a row the rules are rewritten. A firewall reload flushes them once or twice.
   static let rewriteAttempts = 4
-  /// More than five flushes a second are no longer firewall reloads.
+  /// The rate limit for reinstalling the rules. More than five flushes a second are not reloads.
   static let ruleRepairs = RepairBudget(repairs: 10, per: .seconds(2))
   /// Three removals of an address could be accidents; more indicate a program that insists.
   static let addressRepairs = RepairBudget(repairs: 3, per: .seconds(10))
@@ -98,21 +99,22 @@ enum Limits {
   static let scanSpacing = TimeSpan.milliseconds(100)
   /// Scans take at most a tenth of the time. A large table is scanned less often.
   static let scanTimeDivisor: UInt64 = 10
-  /// How far a scan after a rule change may run ahead of that budget: half a second of work.
+  /// How far ahead of `scanTimeDivisor`'s schedule a rule change may start a scan.
   static let scanCredit = TimeSpan.seconds(5)
-  /// A step that seems to take longer than this was preempted or frozen.
+  /// The most time charged for one scan step. A longer step was preempted or frozen.
   static let scanStepCost = TimeSpan.milliseconds(50)
   /// The pause between steps, in which kvnode can run even on a single core.
   static let scanStepPause = TimeSpan.milliseconds(1)
-  /// Whatever the scans cost, a copy is replaced well before it expires.
+  /// The longest pause between scans, so that a standby's copy is replaced well before it expires.
   static let maxScanPause = TimeSpan.seconds(30)
-  /// Outlasts the longest pause plus a failover that waits for the longest stop timeout, 60 s.
+  /// How long a standby keeps a copy of the holder's connections. It outlasts `maxScanPause` plus a
+  /// failover that waits for the longest stop timeout, 60 s.
   static let flowCopyLifetime = TimeSpan.seconds(120)
   /// The memory for all addresses' copies: 780,000 IPv6 flows, or 1.7 million with IPv4.
   static let flowCopyBytes = 32 << 20
   /// How often in a row an empty copy is sent. A standby that misses all lets its copy expire.
   static let emptyCopyRepeats = 5
-  /// How long restoring some clients' connections may keep the address from all clients.
+  /// The longest time for which restoring copied connections may delay serving the address.
   static let restoreTimeout = TimeSpan.seconds(1)
 
   // MARK: Former holds and paths
@@ -121,15 +123,15 @@ enum Limits {
   /// fence. Neighbor entries that missed every announcement have failed by then.
   static let formerHold = TimeSpan.seconds(120)
 
-  /// The longest silence that does not interrupt that time. A holder of 256 addresses announces
-  /// each every 77 s.
+  /// The longest gap in the other host's announcements that does not restart `formerHold`. A holder
+  /// of 256 addresses announces each every 77 s.
   static let claimGap = TimeSpan.seconds(100)
 
   /// The requests of one check of a path, and the wait after each.
   static let pathAttempts = 4
   static let pathAttemptInterval = TimeSpan.milliseconds(600)
 
-  /// With the periodic announcements, this stays under ten broadcast frames a second.
+  /// The rate limit for path checks' broadcasts. With announcements, they stay under ten a second.
   static let pathBroadcasts = RepairBudget(repairs: 1, per: .milliseconds(500))
 
   /// How many other hosts one check tries, and how many such hosts' replies are listened for.

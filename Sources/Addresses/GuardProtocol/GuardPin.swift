@@ -1,7 +1,7 @@
 internal import BinaryCodec
 package import RaftTypes
 
-/// The terms under which a host keeps an address and its unit without renewal.
+/// Describes a pin, with which a host keeps an address and its unit without lease renewals.
 package struct GuardPin: Hashable, Sendable {
   package struct Unit: Hashable, Sendable {
     package let name: String

@@ -4,8 +4,8 @@ package import RaftTypes
 
 /// A message from vipguard to kvnode.
 package enum GuardReply: Hashable, Sendable {
-  /// The handshake succeeded. Carries one status per address, in handshake order. Conditions
-  /// explain why it has not come yet, and it is repeated when a status changes.
+  /// The handshake succeeded. Carries one status per address, in handshake order, and is sent again
+  /// when a status changes. Until it is sent, `condition` replies explain the delay.
   case ready([GuardedAddressStatus])
   /// vipguard cannot serve the request and ends the channel. The string gives the reason.
   case unusable(String)
@@ -41,8 +41,8 @@ package enum GuardReply: Hashable, Sendable {
   /// The result of one `update`. A rejected update has changed nothing.
   case updated(rejection: String?)
   /// The pin that is in effect after `pin`, `unpin` or the release of a pin. If a handshake finds a
-  /// pin, this is its first reply, and stands for `ready` and `claimed`. A channel whose first
-  /// condition comes without it has no pin; where that is unknown, the reply is `unusable`.
+  /// pin, this is the first reply and replaces `ready` and `claimed`. If `condition` comes first,
+  /// there is no pin. If vipguard cannot tell, it replies `unusable`.
   case pinned(PinRecord?, rejection: String?)
 }
 

@@ -11,7 +11,8 @@ package struct HostCondition: Hashable, Sendable {
     case trafficPasses
     /// The unit can be started, and all of its processes can be tracked.
     case unitManageable
-    /// No process of the unit exists outside a lease. False during a stop, and for survivors.
+    /// No process of the unit exists outside a lease. False during a stop, or if a process outlives
+    /// it.
     case unitContained
     /// The unit runs under the current lease. Unknown while it starts or restarts.
     case unitActive

@@ -3,7 +3,8 @@ package import NetworkTypes
 
 /// What ARP or neighbor discovery shows from this host about a group of addresses.
 package struct PathObservation: Hashable, Sendable {
-  /// Always empty on the holder, and for addresses outside this host's subnets.
+  /// The addresses that did not answer. The holder checks none, and no host checks those outside
+  /// its subnets.
   package let unanswered: [IPAddress]
   /// Whether some host on the addresses' network answered.
   package let reachesNetwork: Bool

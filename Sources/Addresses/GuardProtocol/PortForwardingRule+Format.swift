@@ -2,7 +2,7 @@ internal import BinaryCodec
 internal import NetworkTypes
 
 extension [PortForwardingRule] {
-  /// Whether the rules have the short encoding. A vipguard of 0.4.0 accepts no other for them.
+  /// Whether the rules fit the short wire encoding, the only one that vipguard 0.4.0 accepts.
   package var arePlain: Bool {
     count <= 1
       && allSatisfy {

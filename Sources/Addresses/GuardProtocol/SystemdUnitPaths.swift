@@ -31,7 +31,7 @@ package enum SystemdUnitPaths {
   /// applies drop-ins in the order of their names, and a later one could reset the condition.
   package static let canonicalLinkPrefix = "zzzz-main-"
 
-  /// Whether this drop-in marks a managed unit, as opposed to a member.
+  /// Whether this drop-in belongs to a managed unit itself, not to a unit that stops with it.
   package static func isManagedUnitDropIn(_ path: String) -> Bool {
     let name = path.split(separator: "/").last ?? ""
     return name == permitDropIn || name.hasPrefix(canonicalLinkPrefix)

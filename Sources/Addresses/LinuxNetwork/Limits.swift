@@ -15,8 +15,8 @@ enum Limits {
   static let flowDatagramsPerCall = 8
   /// Unknown connections per set whose FIN or RST awaits a scan. Anyone can send such packets.
   static let closingFlows = 16_384
-  /// How long they wait. It is less than the 10 s for which the kernel tracks a reset connection,
-  /// so that each is resumed only once.
+  /// How long such a connection stays in its set. The kernel tracks a reset connection for longer,
+  /// 10 s, so each is resumed only once.
   static let closingFlowMilliseconds: UInt64 = 8000
   /// How long a resumed connection waits for the retransmission of its FIN.
   static let resumedFlowSeconds: UInt32 = 15
@@ -26,7 +26,7 @@ enum Limits {
   /// The pauses before each probe of a restored flow. The first lets the announcements arrive. An
   /// end in TIME_WAIT responds with a reset only after its peer's reset, or after a minute.
   static let flowProbeDelays: [TimeSpan] = [.seconds(1), .seconds(1), .seconds(65)]
-  /// Batches of `flowChangesPerStep` flows that await a probe: four full copies.
+  /// The most batches of `flowChangesPerStep` flows that await a probe: 4 × `flowOverrides` flows.
   static let flowProbeBatches = 2048
   /// Batches sent per scan, so that probes do not delay the next copy.
   static let flowProbeStepsPerPass = 16
@@ -87,7 +87,8 @@ enum Limits {
   /// clock reading; after three, the host is considered too slow to enforce the deadline.
   static let openAttempts = 3
 
-  /// The timeouts from which a renewal by packet chooses. It gives up at most one step of a lease.
+  /// The number of evenly spaced timeouts from which a renewal by packet chooses. Rounding down to
+  /// one shortens the lease by at most one step.
   static let renewalSteps: UInt64 = 32
 
   /// Some kernels round a timeout of less than a jiffy to zero, which selects the set's default.

@@ -36,7 +36,7 @@ package enum Limits {
   /// How long a pinned unit stays down after a failure. No other host can take over, so it is
   /// started again, but not in a tight loop.
   package static let pinnedRetry = TimeSpan.seconds(10)
-  /// Replies that wait for the end of a stop. kvnode waits only for the latest ones.
+  /// The most replies kept until a stop ends. kvnode waits only for the latest ones.
   static let deferredReplies = 16
   /// Process IDs per unit in a message, which must fit in a status line.
   static let namedProcesses = 4
@@ -47,6 +47,6 @@ package enum Limits {
   /// Words of an inline shell script that are searched for a launcher such as `docker run`.
   static let commandWords = 256
 
-  /// A process that a oneshot leaves behind counts as its daemon once it has lived this long.
+  /// How long a process left behind by a oneshot unit must live to count as its daemon.
   static let helperLifetime = TimeSpan.seconds(30)
 }

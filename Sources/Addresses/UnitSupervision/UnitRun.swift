@@ -2,14 +2,15 @@ internal import Determinism
 
 /// Follows a unit from its start under one lease, and tells a restart from a failure.
 struct UnitRun: Sendable {
-  /// The processes of one start of a service that systemd knows no main process of.
+  /// Tracks one start of a service for which systemd knows no main process.
   private struct Daemon: Sendable {
     let invocation: String
     let seenAt: Instant
-    /// False until its processes have outlived a mere helper, and nil if they never will.
+    /// Whether the unit has shown a lasting process, whose exit is then a failure. Nil if its
+    /// processes exited early and were only helpers.
     var isEstablished: Bool? = false
     var goneSince: Instant?
-    /// It is no oneshot, and yet has had no process.
+    /// Whether the unit should have a daemon, but no process has been seen.
     var isAbsent = false
   }
 
@@ -33,7 +34,8 @@ struct UnitRun: Sendable {
     (self.unit, previous, began, changingSince) = (unit, units, now, now)
   }
 
-  /// Not a failure, because an init script need not have a daemon.
+  /// Warns of an active unit without a process. An init script need not have a daemon, so this is
+  /// not a failure.
   var warning: String? {
     daemons.first { $1.isAbsent }.map { Self.failure($0.0, "is active without a process") }
   }

@@ -15,7 +15,7 @@ package struct UnitSnapshot: Hashable, Sendable {
   package var jobError: String?
   /// systemd has yet to load the drop-ins that install the kill script and restrict the members.
   package var needsReload = false
-  /// A package upgrade may stop a unit and start it much later.
+  /// Whether a package manager is running. An upgrade may stop a unit and start it much later.
   package var isPackageManagerRunning = false
 
   package init(units: [UnitStatus], rejection: String? = nil) {

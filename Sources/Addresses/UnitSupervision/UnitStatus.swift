@@ -27,7 +27,7 @@ package struct UnitStatus: Hashable, Sendable {
   package var isEssential = true
   /// The unit is a oneshot that does nothing itself, and so serves only while a member runs.
   package var isOneshot = false
-  /// Whether it is a oneshot or no service, and so may leave a daemon, a helper or nothing behind.
+  /// Whether the unit is a oneshot or not a service, and so may be active without any process.
   package var runsToCompletion = false
   /// `TimeoutStartSec=`, or nil if it is infinite.
   package var startTimeout: TimeSpan?

@@ -71,7 +71,8 @@ extension UnitSupervisor {
     isClosed = true
   }
 
-  /// A new run begins with a start request, which has no effect on a unit that is active.
+  /// Applies the pin, and starts the unit unless this supervisor already runs it. Starting a unit
+  /// that is already active has no effect.
   private mutating func hold(_ record: PinRecord, at now: Instant) {
     pin = record
     lease = Lease(term: record.pin.term, until: .distantFuture, isConfirmed: true)

@@ -6,7 +6,8 @@ internal import RaftTypes
 /// A pinned unit needs no renewal, and outlives the supervisor.
 ///
 /// The driver passes inputs to `receive` and `complete`. It calls `step` after them and at
-/// `nextStep`, sends the replies, and exits once `isFinished`. A closed socket is `close`.
+/// `nextStep`, sends the replies, and exits once `isFinished`. It reports a closed socket as a
+/// `close` request.
 package struct UnitSupervisor: Sendable {
   struct Lease {
     let term: Term
@@ -41,16 +42,17 @@ package struct UnitSupervisor: Sendable {
   private var isRequestInProgress = false
   private var requestedAt = Instant(nanoseconds: 0)
   private(set) var stopTimeout = TimeSpan.seconds(2)
-  /// Outside `running`, this is a claim that waits for a stop to end.
+  /// The lease granted by kvnode. Outside the `running` phase, it is a claim that cannot start the
+  /// unit until the current stop has finished.
   var lease: Lease?
   var isClosed = false
   var hello: GuardHello?
-  /// Set exactly while the host has the record. The lease then has no deadline.
+  /// Non-nil exactly while the host stores a pin record. While pinned, the lease never expires.
   var pin: PinRecord?
   /// Why the pinned unit is down, and when to start it again.
   var pinFailure: (reason: String, retryAt: Instant)?
   var replies: [GuardReply] = []
-  /// Replies that state that every process is gone.
+  /// Replies that promise that the unit has no processes left, held back until it has stopped.
   private var deferred: [GuardReply] = []
   private var reported: [HostCondition] = []
   private var nextReport = Instant(nanoseconds: 0)
@@ -118,8 +120,8 @@ package struct UnitSupervisor: Sendable {
     }
   }
 
-  /// Returns the rejection, if any. systemd's watchdog follows, because it is derived from each
-  /// stop's deadline.
+  /// Applies a new stop timeout, or returns why it cannot. The systemd watchdog needs no update,
+  /// because its timeout is derived from each stop's deadline.
   private mutating func setStopTimeout(_ timeout: TimeSpan) -> String? {
     switch phase {
     case .awaitingHandshake: return "the update preceded the handshake"
@@ -169,8 +171,8 @@ package struct UnitSupervisor: Sendable {
       startIfClaimed(on: &host, at: now)
     }
     if !isFinished { submitRequest(to: &host, at: now) }
-    // Conditions go first, so that kvnode handles each reply with the facts that led to it. But
-    // kvnode reads the first condition as the absence of a pin, unless one was reported before.
+    // Send host conditions first, so that kvnode knows them when it handles the replies. If pinned,
+    // send replies first: kvnode assumes no pin if a condition precedes the pin report.
     let conditions = report(conditions(remnants: remnants, at: now), at: now)
     return pin == nil ? conditions + takeReplies() : takeReplies() + conditions
   }
@@ -271,7 +273,7 @@ package struct UnitSupervisor: Sendable {
       busySince = run.changingSince
       if !run.isStartQueued { request = .start }
     case .stopping(let stop):
-      // The first kill usually ends the wait, so queries become frequent again.
+      // SIGKILL usually ends the stop, so poll systemd frequently again once it has been sent.
       busySince = stop.hasKilled ? stop.deadline : stop.began
       let unstopped = units.filter {
         !isSnapshotCurrent || $0.job == .start || !$0.isDown && $0.job == nil
@@ -279,7 +281,7 @@ package struct UnitSupervisor: Sendable {
       let names = snapshot == nil ? [unit] : unstopped.map(\.name)
       if !names.isEmpty { request = .stop(names) }
     }
-    // A failed query is repeated early, before the evidence expires.
+    // Retry a failed systemd query early, before the last snapshot becomes too old to trust.
     let isRetry = observedAt < requestedAt || snapshot?.needsReload == true
     let interval =
       busySince.map { Self.clamp(requestedAt.since($0) / 4, to: Limits.busyQuery) }
@@ -304,7 +306,7 @@ package struct UnitSupervisor: Sendable {
 
   private mutating func replyWhenStopped(_ reply: GuardReply) {
     guard !deferred.contains(reply) else { return }
-    // The first may be `ready`, which is never repeated.
+    // Drop the second-oldest reply, because the oldest may be `ready`, which is sent only once.
     if deferred.count == Limits.deferredReplies { deferred.remove(at: 1) }
     deferred.append(reply)
   }

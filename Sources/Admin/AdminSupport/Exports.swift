@@ -1,2 +1,2 @@
-// A module of its own only so that deterministic modules can throw `CommandFailure` too.
+// `CommandFailures` is a separate module only so that deterministic modules can import it too.
 @_exported public import CommandFailures

@@ -1,12 +1,12 @@
 /// Size limits and timeouts of the ClusterAdmin module.
 enum Limits {
-  /// How long `kvctl doctor` waits for a node to identify itself, and for its checks. Those take up
-  /// to 3 s, after any that are already running.
+  /// How long `kvctl doctor` waits for a node to identify itself, and for its host checks. A run of
+  /// the checks takes up to 3 s, and may have to wait for one that is in progress.
   static let hostLookup = Duration.seconds(2)
   static let hostChecks = Duration.seconds(8)
-  /// How long a program that only reports something may run.
+  /// The timeout for read-only helper programs, such as journalctl or `kvnode --check-config`.
   static let reportTimeout = Duration.seconds(10)
-  /// The most lines of one log in a bundle.
+  /// The maximum number of lines from each log in a `kvctl doctor --bundle` report.
   static let bundleLogLines = 2000
   /// The wait for a new address's first check result: the 4 s conflict probe, plus a margin.
   static let firstCheckWait = Duration.seconds(6)
@@ -15,7 +15,8 @@ enum Limits {
   /// How long `setup` looks for a Quoin node at a new cluster's VIP. This outlasts a failover, in
   /// which nobody holds the VIP: the longest election timeout, of the `wan` profile, is 4 s.
   static let vipOccupancyWindow = Duration.seconds(6)
-  /// How long it listens for members that dial this machine: twice their longest reconnect delay.
+  /// How long `setup` listens for members that connect to this machine's peer port: twice their
+  /// longest reconnect delay.
   static let peerCallWindow = Duration.seconds(2)
   /// The pause between the probes of the VIP, and their timeout, which suffices for a busy node.
   static let vipOccupancyInterval = Duration.milliseconds(200)
@@ -23,17 +24,19 @@ enum Limits {
   /// The ports of a node that was set up without `--client-port` and `--peer-port`.
   static let standardPorts: (client: UInt16, peer: UInt16) = (7379, 7380)
 
-  /// How long a turn to restart outlasts the last process that renews it.
+  /// The lease TTL of the cluster-wide lock that lets one node restart at a time (`RestartTurn`).
   static let turnLifetime = Duration.seconds(60)
-  /// How long an obstacle must last to fail a restart. A crashed node is back sooner.
+  /// How long a restart may be unsafe before it fails. A crashed peer recovers sooner than this.
   static let turnObstacle = Duration.seconds(15)
-  /// How long a cluster must grant no turn before a restart goes on. An election is shorter.
+  /// How long the restart lock may be unavailable, as without a quorum, before a node restarts
+  /// without it. Longer than an election.
   static let turnWithoutQuorum = Duration.seconds(30)
-  /// How long a restarted node may take to catch up before its turn is left to expire.
+  /// How long a restarted node may take to catch up. After that, its lock is left to expire.
   static let turnRecovery = Duration.seconds(60)
-  /// How much of that it may take to become a standby for the VIP.
+  /// How long a restarted node that has caught up may take to become a standby for the VIP.
   static let turnStandby = Duration.seconds(10)
-  /// Five of these after the unit's two minutes stay below its `TimeoutStopSec`.
+  /// The offset between the nodes' deadlines for getting the restart lock. Five offsets plus the
+  /// systemd unit's two-minute wait must stay below its `TimeoutStopSec`.
   static let turnStagger = Duration.seconds(4)
   static let turnRequest = Duration.seconds(3)
   static let turnPollInterval = Duration.milliseconds(250)
@@ -46,9 +49,9 @@ enum Limits {
   /// How long `setup` waits for a new member to catch up. Catching up continues after the timeout.
   static let joinTimeout: Duration = .seconds(600)
 
-  /// How long a membership plan waits for the nodes that it needs. It covers several statuses.
+  /// How long a membership plan waits for the nodes that it needs: enough for several status polls.
   static let planCheckTimeout = Duration.seconds(3)
-  /// A site switch stops after this many leadership transfers that deposed the leader in vain.
+  /// A site switch stops after this many failed leadership transfers that each cost an election.
   static let failedTransferElections = 5
   /// The timeout for querying which cluster holds the VIP, equal to the client's connect timeout.
   /// After a timeout, kvctl uses the local node, which forwards requests to the leader.

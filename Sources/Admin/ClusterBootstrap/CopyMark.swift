@@ -14,7 +14,7 @@ package enum CopyMark {
     "this is a copy, so its service addresses, VIP and backup.command are disabled; once the "
     + "original is gone for good, run kvctl address enable"
 
-  /// A node that has joined, and has yet to learn whether its cluster is a copy.
+  /// The marker file of a node that has joined but does not yet know whether its cluster is a copy.
   package static let undecided = "addresses-undecided"
 
   package static func exists(_ mark: String = name, in data: String) throws(CommandFailure) -> Bool

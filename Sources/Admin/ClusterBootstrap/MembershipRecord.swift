@@ -3,11 +3,11 @@ package import NodeConfig
 internal import PosixStorage
 internal import WriteAheadLog
 
-/// States that `kvctl setup` has made this machine a node. It lies beside the configuration file,
-/// so it is there when the data's volume is not (decision 98).
+/// Records that `kvctl setup` has made this machine a node. The file is next to node.yaml, so it is
+/// present even if the data volume is lost or not mounted (decision 98).
 ///
-/// Such a machine takes part in founding a cluster only while its data directory has a permit. The
-/// node uses the permit up when it formats the directory, so it never writes the record itself.
+/// Such a machine helps to create a cluster only while its data directory has a permit file. The
+/// node consumes the permit when it formats the directory, so it never needs to write this record.
 package struct MembershipRecord: Equatable, Sendable {
   /// The first line of a configuration file that `kvctl setup` has created.
   package static let configurationHeader =
@@ -15,7 +15,8 @@ package struct MembershipRecord: Equatable, Sendable {
 
   package let node: UInt64
   package let data: String
-  /// The value of `cluster.restore` at the last setup, or empty. Only a new value is a new restore.
+  /// The value of `cluster.restore` at the last setup, or empty. Setup permits another restore only
+  /// if the value has changed.
   package let restore: String
 
   package static func path(beside configuration: String) -> String { configuration + ".membership" }
@@ -53,7 +54,8 @@ package struct MembershipRecord: Equatable, Sendable {
     return file?.merging([(.nodeData, data), (.clusterRestore, restore)])?.text ?? header
   }
 
-  /// The permit is the founder's bootstrap state, which setup creates empty.
+  /// The path of the file that permits the node to create a cluster. It is the node's bootstrap
+  /// state file, which setup creates empty.
   package static func permit(in data: String) -> String { data + "/founding" }
 
   package static func permitFounding(in data: String) throws(CommandFailure) {

@@ -4,10 +4,11 @@ internal import ClientProtocol
 package import KeyValueClient
 internal import RaftTypes
 
-/// What a manifest is compared with, and what `kvctl dump` prints.
+/// A cluster's current addresses, roles, users and quotas. `kvctl apply` compares a manifest with
+/// this, and `kvctl dump` prints it.
 package struct ClusterState {
   var status: ClusterStatus
-  /// Without the addresses that are being removed.
+  /// The service addresses, except those that are being removed.
   var addresses: [ServiceAddressDefinition] = []
   var hasPendingRemovals = false
   /// The pinned addresses. A pin is operational state, like a drain, so no manifest has it.
@@ -15,8 +16,8 @@ package struct ClusterState {
   var roles: [RoleView] = []
   var users: [(name: String, roles: [String])] = []
   var quotas: [QuotaUsage] = []
-  /// Nil while authentication is disabled. The server reports it, so it is also right for a token
-  /// or a client certificate.
+  /// The authenticated user, or nil while authentication is disabled. The server reports the name,
+  /// so it is also known for a token or a client certificate.
   var caller: String?
 
   var callerRoles: [String] { users.first { $0.name == caller }?.roles ?? [] }

@@ -65,8 +65,8 @@ package struct PlanExecutor {
         }
         return
       } catch let error as ClientError {
-        // An address that has left a group fails the comparison until it is released. A removed
-        // one is a conflict until then.
+        // Retry while a holder is still releasing a needed IP address. The server reports
+        // `compareFailed` if that address has left a group, and `badRequest` if it was removed.
         let mayPass =
           error.code == .compareFailed || error.code == .badRequest && plan.awaitsRemovals
         guard mayPass, ContinuousClock.now < deadline else { throw error }
@@ -75,7 +75,8 @@ package struct PlanExecutor {
     }
   }
 
-  /// Keeps a drain that began after planning. Any other concurrent change makes the plan outdated.
+  /// Replaces `stored` with `new`, keeping backend drains that began after planning. Throws if
+  /// another client has changed anything else.
   static func update(
     _ stored: inout ServiceAddressDefinition, from old: ServiceAddressDefinition?,
     to new: ServiceAddressDefinition

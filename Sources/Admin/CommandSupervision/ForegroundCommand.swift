@@ -1,7 +1,7 @@
 package import AdminSupport
 internal import ChildProcesses
 
-/// A user's command that only a signal to kvctl ends early.
+/// Runs a user's command until it exits, forwarding the termination signals that kvctl receives.
 package enum ForegroundCommand {
   /// Terminates the processes that the command leaves behind.
   /// - Returns: the command's exit status, as a shell reports it.

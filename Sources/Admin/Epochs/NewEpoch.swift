@@ -58,8 +58,8 @@ package struct NewEpoch: Sendable {
       at: UInt32(clamping: now.milliseconds / 1000))
   }
 
-  /// The epoch for a restore of `backup`. It is the time in milliseconds, so that it also exceeds
-  /// any epoch that was started after the backup was made.
+  /// The recovery epoch number for a restore of `backup`. It is the time in milliseconds, so that
+  /// it also exceeds any epoch that was started after the backup was made.
   package static func number(after backup: ClusterID, at now: LogTime) -> UInt64 {
     max(backup.epoch + 1, now.milliseconds)
   }

@@ -36,8 +36,8 @@ package struct RecoveryResumePlanner {
     guard let decided = directories.compactMap(\.prepared).first else { return .restart }
     let staged = directories.filter { $0.prepared != nil }
     guard staged.allSatisfy({ $0.prepared == decided }) else {
-      // A repeated command that is interrupted too leaves data of both attempts. Each must show
-      // that it has replaced nothing.
+      // Two interrupted attempts can leave different staged data. Starting over is safe only if all
+      // directories of both attempts are present and still in the previous epoch.
       let isUntouched = staged.compactMap(\.prepared).allSatisfy { attempt in
         attempt.membership.members.keys.allSatisfy { id in directories.contains { $0.node == id } }
           && directories.allSatisfy { $0.cluster?.epoch == attempt.cluster.epoch - 1 }

@@ -55,7 +55,7 @@ package struct DurationText: Sendable {
     return product.overflow ? nil : product.partialValue
   }
 
-  /// Adds the terms from the last to the first, whose units must grow.
+  /// Parses a compound duration such as `1m30s` into milliseconds. The units must be descending.
   private var sum: UInt64? {
     var (rest, total) = (self, UInt64(0))
     while let unit = rest.unit {

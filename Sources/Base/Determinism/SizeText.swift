@@ -22,13 +22,14 @@ package enum SizeText {
     return (0...index).reduce(1) { power, _ in power * base }
   }
 
-  /// The error for a number so small that its unit was surely forgotten.
+  /// Returns an error message if `text` has no unit and is so small that one was probably
+  /// forgotten.
   package static func doubt(about text: String) -> String? {
     guard let number = UInt64(text), (1..<1 << 16).contains(number) else { return nil }
     return "\(number) needs a unit, such as \(number)B or \(number)MiB"
   }
 
-  /// The shortest text that `bytes` reads back exactly.
+  /// Formats a size in the largest binary unit that represents it exactly.
   package static func exact(_ bytes: UInt64) -> String {
     let power = bytes == 0 ? 0 : min(4, bytes.trailingZeroBitCount / 10)
     return "\(bytes >> (10 * power))" + ["", "KiB", "MiB", "GiB", "TiB"][power]

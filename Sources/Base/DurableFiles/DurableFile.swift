@@ -21,8 +21,8 @@ package enum DurableFile {
   /// Creates or replaces a file that the operator maintains too. Follows symbolic links, and keeps
   /// the owner and mode of an existing file.
   ///
-  /// A file for which a new one cannot stand in is overwritten, which is not atomic: a bind mount,
-  /// another user's file, or one with an ACL or a second name.
+  /// Overwrites the file in place, which is not atomic, if a rename cannot replace it faithfully: a
+  /// bind mount, another user's file, or one with an ACL or another hard link.
   package static func update(_ path: String, to text: String) throws(DurableFileError) {
     var old = stat()
     guard stat(path, &old) == 0, let resolved = realpath(path, nil) else {

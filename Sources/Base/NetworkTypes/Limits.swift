@@ -1,4 +1,4 @@
 enum Limits {
-  /// The most rules that one address may have. Each delays a takeover by a few milliseconds.
+  /// The maximum number of port forwarding rules per address. Each adds milliseconds to a takeover.
   static let rulesPerAddress = 16
 }

@@ -31,10 +31,10 @@ package struct PortForwardingRule: Hashable, Sendable {
   package var hasClientAffinity = false
   /// The source address of translated packets, if it is not the service address.
   package var source: IPAddress?
-  /// The targets that are down. UDP flows must leave them, as they leave a backend that is no
-  /// target at all.
+  /// The backends that are down. Their UDP flows move to other backends, as if they had been
+  /// removed from `targets`.
   package var evicted: [Target] = []
-  /// Whether TCP connections must leave those targets too, which resets them.
+  /// Whether TCP connections to the `evicted` backends are moved too, which resets them.
   package var resetsConnections = false
 
   package init(port: UInt16, isUDP: Bool, seed: UInt32, targets: [Target], buckets: [UInt8]) {

@@ -52,7 +52,7 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
     precondition(code == 0, "pthread_create for the lines of \(program): errno \(code)")
   }
 
-  /// Whether the output has accepted nothing for seconds.
+  /// Whether a write to the output has made no progress for `Limits.blockedWrite`.
   package var isBlocked: Bool {
     queue.withLock(\.writingSince).map { $0.duration(to: .now) >= Limits.blockedWrite } ?? false
   }

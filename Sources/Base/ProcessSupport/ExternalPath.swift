@@ -35,7 +35,7 @@ package struct ExternalPath: Sendable {
     return since.map { $0.duration(to: .now) >= .seconds(Self.timeoutSeconds) } ?? false
   }
 
-  /// Never waits. The caller must limit how many jobs it queues.
+  /// Queues `job` for the path's thread without blocking. The caller must limit the queue's length.
   package func submit(_ job: @escaping @Sendable () -> Void) {
     Self.backlogs.withLock { backlogs in
       backlogs[path, default: Backlog()].jobs.append(job)

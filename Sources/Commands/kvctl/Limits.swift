@@ -1,9 +1,9 @@
-/// kvctl's input size limits.
+/// kvctl's size limits, retry counts and timeouts.
 enum Limits {
-  /// The least timeout of a forced pin. The node waits for its lease to end and its unit to stop,
-  /// and then probes the address for four seconds.
+  /// The minimum timeout of `address pin --force`. The node waits for its address lease to expire
+  /// and its systemd unit to stop, then probes the address for four seconds.
   static let forcedPinTimeout = Duration.seconds(60)
-  /// Each forced pin in progress needs a connection.
+  /// Maximum concurrent requests of `address pin --all --force`. Each uses its own connection.
   static let concurrentPins = 32
   /// Maximum bytes of a value or transaction read from a file: the capacity of one log entry
   /// (`EntryFormat.payloadLimit`). The server enforces its own lower limits.

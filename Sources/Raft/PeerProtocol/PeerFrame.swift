@@ -89,7 +89,7 @@ extension PeerFrame {
     case .chunkReply, .flows, .balancer: .bulk
     case .raft(let envelope):
       switch envelope.message {
-      // An empty append that overtook its predecessors would be rejected, as if they were lost.
+      // Even an empty append is bulk: if it overtook earlier appends, the follower would reject it.
       case .append, .snapshotChunk, .repairReply: .bulk
       case .preVoteRequest, .preVoteReply, .voteRequest, .voteReply, .appendReply, .heartbeat,
         .heartbeatReply, .snapshotReply, .timeoutNow, .readIndexRequest, .readIndexReply,

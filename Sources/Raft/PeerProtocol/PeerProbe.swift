@@ -10,7 +10,7 @@ package enum PeerProbe: Hashable, Sendable {
   case reply(sentAt: Instant)
   case report(Report)
 
-  /// What the sender has measured, and what it concludes about itself. Nil is unknown.
+  /// The sender's latency measurements and its assessment of its own speed. Nil means unknown.
   package struct Report: Hashable, Sendable {
     package var syncTime: TimeSpan?
     package var schedulingDelay: TimeSpan?
@@ -21,12 +21,12 @@ package enum PeerProbe: Hashable, Sendable {
     /// The delay that slow nodes and links would add to a write if the sender led. Nil if it should
     /// not lead.
     package var leaderSlowdown: TimeSpan?
-    /// From a sender that should not lead: the same for the best voter to which it could pass
-    /// leadership on. The receiver may have no link to that voter.
+    /// If the sender should not lead: the `leaderSlowdown` of the best voter to which it could
+    /// transfer leadership. The receiver may have no link to that voter.
     package var relayedSlowdown: TimeSpan?
     package var commit = LogIndex.zero
     package var isAvoided = false
-    /// The sender's finding about its link to the receiver.
+    /// The problem that the sender has detected on its link to the receiver, if any.
     package var link: LinkProblem?
 
     package init() {}
@@ -34,7 +34,7 @@ package enum PeerProbe: Hashable, Sendable {
 
   private static let padding = [UInt8](repeating: 0, count: 9000)
 
-  /// An upper bound.
+  /// An upper bound on the encoded size in bytes.
   var encodedSize: Int { if case .request = self { 9 + Self.padding.count } else { 80 } }
 
   func write(to writer: inout ByteWriter) {
@@ -52,7 +52,7 @@ package enum PeerProbe: Hashable, Sendable {
         report.syncTime, report.schedulingDelay, report.fastestRoundTrip, report.slowdown,
         report.leaderSlowdown, report.relayedSlowdown,
       ] {
-        // The width keeps the receiver's arithmetic from overflowing.
+        // Microseconds are clamped to 32 bits, so that the receiver's arithmetic cannot overflow.
         writer.write(optional: span) { $0.write(UInt32(clamping: $1.nanoseconds / 1000)) }
       }
       writer.write(report.commit.number)

@@ -11,14 +11,14 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
 
   /// The level of a store until a `Payload.level` entry raises it.
   public static let first = FeatureLevel(1)
-  /// The lowest level at which a cluster serves. Only stored data is at a lower one: its first
-  /// leader raises it to this level, and proposes nothing else until then (decision 99).
+  /// The lowest level at which a cluster serves requests. If its stored data has a lower level, the
+  /// first leader raises it to this one before proposing anything else (decision 99).
   package static let oldestLive = FeatureLevel(6)
   /// The highest level that this build supports.
   public static let newest = FeatureLevel(7)
   /// The first level at which the HTTP API rejects a duration without a unit.
   package static let durationUnits = FeatureLevel(7)
-  /// The first level at which a destructive request must say that it means all keys.
+  /// The first level at which an empty prefix or range bound in a destructive request needs `all`.
   package static let explicitAll = FeatureLevel(7)
   /// The first level at which an address's fencing token comes from the time, not the log index.
   package static let timedTokens = FeatureLevel(7)

@@ -149,7 +149,7 @@ public struct HeartbeatReply: Hashable, Sendable {
   public let needsState: Bool
   /// Whether the replica is fit to lead: its disk is responsive and clients can reach it.
   public let isFit: Bool
-  /// See `RaftNode.isFallback`.
+  /// Whether the replica, although unfit, could lead if no voter is fit.
   package var isFallback = false
   /// The duration for which this voter promises not to vote, measured on its own clock from when it
   /// received the heartbeat. The promise does not apply to a leadership transfer. Zero means no

@@ -9,34 +9,36 @@ package struct Limits: Hashable, Sendable {
   /// stalls at 20,000 requests per second, this limit is reached and new requests are rejected well
   /// before the default 5 s timeout.
   package var calls = 16_384
-  /// The process runs of one peer whose forwarded writes a leader keeps in order. A frame cannot
-  /// outlive its connection, so only the latest two can matter.
+  /// For how many process runs of one peer a leader remembers the last forwarded write. A frame
+  /// cannot outlive its connection, so only the latest two runs can matter.
   static let forwardingRuns = 4
   /// How many ended forwarding attempts may stay in memory, so that they are removed in batches.
   static let closedAttempts = 64
   /// Maximum large reads queued for the background thread. Each pins a view of the store in memory.
   /// At a few milliseconds per read, a full queue drains before the requests time out.
   package var scans = 256
-  /// The further ones for users who have few (`FairShare`).
+  /// Extra queue slots beyond `scans`, reserved for users with few queued reads (`FairShare`).
   package var scanReserve = 0
   /// The bytes of small writes that a leader accepts each time that it reaches its memory limit.
   package var memoryReserve = 0
-  /// The size of such a write, and the memory that it is taken to need besides.
+  /// The largest write that may use `memoryReserve`, and the overhead charged for each write.
   static let reserveWriteBytes = 16 << 10
   static let reserveOverheadBytes = 256
-  /// Percentages of the memory limit. From the first, a leader counts each user's writes, and from
-  /// the second, it rejects a user who makes three quarters of them. At the third, which is also
-  /// where a full node accepts writes again, history gives way, down to the fourth.
+  /// Percentages of the memory limit. At `highMemoryPercent`, a leader starts to count each user's
+  /// writes. At `heavyUserPercent`, it rejects a user who makes three quarters of them. At
+  /// `shortagePercent`, it compacts history early, down to `relievedPercent`. A full node accepts
+  /// writes again below `shortagePercent`.
   static let (highMemoryPercent, heavyUserPercent) = (80, 90)
   static let (shortagePercent, relievedPercent) = (95, 91)
-  /// Fractions of the memory limit: the writes that make a user count, and those that are recent.
+  /// Divisors of the memory limit. The first gives the bytes that a user must write to count as
+  /// heavy, and the second the total at which all users' write counts are halved.
   static let (significantWritesDivisor, recentWritesDivisor) = (64, 8)
-  /// The history that never gives way, so that watches and paged reads in progress go on.
+  /// History younger than this is never compacted early, so that watches and paged reads go on.
   static let protectedHistory = TimeSpan.seconds(10)
   /// The time for freed memory to show in a measurement: two purges and measurements.
   static let shortagePause = TimeSpan.milliseconds(500)
-  /// The unapplied entries that a full leader searches for an earlier attempt of a write, in about
-  /// 0.2 ms. With more of them, the outcome is unknown.
+  /// How many unapplied entries a leader without memory or disk space searches for an earlier
+  /// attempt of a rejected write (0.2 ms). With more entries, it reports the outcome as unknown.
   static let searchedEntries = 1024
   /// Maximum work spent applying entries per event-loop iteration, in `EntryApplyBudget` units
   /// (about 10 ms).
@@ -56,7 +58,7 @@ package struct Limits: Hashable, Sendable {
   static let watchTimerResolution = TimeSpan.milliseconds(50)
   /// The delay before unfinished watch work continues, which lets the event loop serve its sockets.
   static let watchPause = TimeSpan.microseconds(100)
-  /// The same while events are throttled. The I/O threads then have milliseconds of work queued.
+  /// Replaces `watchPause` while events are throttled, as the I/O threads then have a backlog.
   static let throttledWatchPause = TimeSpan.milliseconds(1)
   /// The lower bound on the snapshot threshold, in bytes of commands applied since the last
   /// snapshot. The threshold is normally the size of the store (Raft dissertation §5.1.2), so a
@@ -120,10 +122,10 @@ package struct Limits: Hashable, Sendable {
   static let diskProbeRounds = 2
   /// How long the status mentions rewritten files: long enough for an alert to fire and be read.
   static let fileLossReport = TimeSpan.seconds(3600)
-  /// How long after its last write the log records its end. A later batch vouches for an earlier
-  /// one, so a node that writes more often than this needs no record.
+  /// How long the log must be idle before its end is recorded on disk. A later batch proves that
+  /// the earlier ones were synced, so a node that writes more often needs no such record.
   static let idleLog = TimeSpan.seconds(1)
-  /// Allows the write, the sync and the read of a probe two seconds each.
+  /// The rounds after which a disk probe counts as hung: 2 s each for its write, sync and read.
   static let hungProbeRounds = 8
   /// The rounds without a report, or without a reply, after which either counts as missing.
   static let silentRounds = 4
@@ -146,7 +148,7 @@ package struct Limits: Hashable, Sendable {
   /// For how many rounds a node must be slow until it is avoided, and until it hands over.
   static let avoidanceRounds = 5
   static let handoverRounds = 10
-  /// How long a node must be well until it is no longer avoided. Each relapse doubles it.
+  /// How long a slow node stays avoided after it recovers. Doubles each time it is slow again.
   static let probation = TimeSpan.seconds(30)
   static let longestProbation = TimeSpan.seconds(3600)
   /// The handovers that a slow leader attempts before it resigns instead.

@@ -34,7 +34,7 @@ package struct Replica: Sendable {
   private var shutdown = ShutdownSequence()
   private var hardStates = HardStateBarrier()
   private var logClock = EntryTimestampClock()
-  /// Log times have milliseconds, so a busy node need not run `prepareHistory` at every step.
+  /// When `prepareHistory` next runs. Once a millisecond, the resolution of log times, is enough.
   private var historyDue = Instant(nanoseconds: 0)
 
   /// Whether the applied index has yet to be reported to the Raft core.
@@ -389,7 +389,8 @@ package struct Replica: Sendable {
     if requests.hasDelegatedWork { dispatchDelegatedWork() }
   }
 
-  /// Gives the core what its votes and its own entries need for the address histories.
+  /// Updates the Raft core's clock and the time of the last leader contact. Votes and a new
+  /// leader's entries carry these, to date the failovers in the address histories.
   private mutating func prepareHistory() {
     historyDue = state.now + .milliseconds(1)
     if let time = state.core.leaseFrom { state.recordLeaderContact(in: state.core.term, at: time) }
@@ -562,8 +563,9 @@ package struct Replica: Sendable {
     stepCore()
   }
 
-  /// Certificates tend to expire on all nodes together. A leader with a further problem then still
-  /// gives way, because service addresses need its commits. One that clients can reach stays.
+  /// Whether this unfit leader should hand over. Certificates tend to expire on all nodes at once,
+  /// so a leader that can neither lead nor serve clients accepts a successor whose only problem is
+  /// its certificate: service addresses still need commits.
   private func hasBetterSuccessor(canLead: Bool) -> Bool {
     let servesNoClients = fitness.isCertificateInvalid || state.settings.isWitness
     return state.core.hasFitSuccessor
@@ -731,7 +733,8 @@ extension Replica {
   /// Frees the data. No step may follow.
   package mutating func discardStore() { state.store = Store() }
 
-  /// The storage thread's last tasks. It cannot request the state once the replica has stopped.
+  /// The storage thread's last tasks: check for lost files, and rewrite them from the attached
+  /// state if needed. The state is sent unrequested, because a stopped replica cannot respond.
   package var shutdownTasks: [WALTask] {
     let image = state.isStopping ? StateImage(state, backlog: applier.entries, adoptions: nil) : nil
     return [.checkFiles] + (image.map { [.job(.rewrite($0))] } ?? [])

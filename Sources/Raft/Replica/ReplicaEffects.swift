@@ -17,7 +17,7 @@ package enum StorageJob: Hashable, Sendable {
   case compact(LogIndex)
   /// Rewrites the corrupt on-disk records of these entries. No completion event is sent.
   case restore([Entry])
-  /// Replaces the snapshots and the log, if their contents are still lost.
+  /// Rebuilds the snapshot and log files from this state, if they are still lost.
   indirect case rewrite(StateImage)
 }
 
@@ -83,7 +83,7 @@ package enum ReplicaEvent: Hashable, Sendable {
   /// This node's state differs from the quorum's, so it waits for a snapshot.
   case quarantined(StateHashMismatch)
   case discarded(DiscardedEntries)
-  /// Repeated whenever the reason changes for which the files cannot be written again.
+  /// Data files were deleted or changed. Repeated for each new error in rewriting them.
   case lostFiles(FileLoss)
   case rewroteFiles
   /// This leader cannot acquire the virtual IP. Repeated while the problem lasts.

@@ -58,11 +58,11 @@ package enum ReplicaInput: Sendable {
   case diskUsage(bytes: UInt64)
   case diskProbed(DiskProbeResult)
   indirect case files(FileLossEvent)
-  /// Sent once a second for each connected peer.
+  /// The TCP segments sent to a peer and lost. Reported once a second for each connected voter.
   case segments(SegmentCounts, to: NodeID)
   /// Whether the process is close to its memory limit.
   case memoryLow(Bool)
-  /// Sent at each measurement while the use is high, and at the first one afterwards.
+  /// The process's memory use. Sent at each measurement while `isHigh`, and once afterwards.
   case memoryUse(MemoryUse)
   /// This node's own snapshot is durable.
   case snapshotWritten(SnapshotDescriptor, bytes: UInt64)

@@ -29,7 +29,7 @@ package struct ReplicaState: Sendable {
   var isHandingOver = false
   /// The latest attempt to write a snapshot failed.
   var hasSnapshotFailed = false
-  /// What that attempt lacked, if it failed for lack of space.
+  /// The resource that the latest snapshot write ran out of, if that is why it failed.
   var snapshotShortage: SpaceShortage?
   var isMemoryLow = false
   var memoryReserve = MemoryReserve()
@@ -67,8 +67,8 @@ package struct ReplicaState: Sendable {
     return members[settings.id] == nil || rejectingPeers.contains { members[$0] != nil }
   }
 
-  /// Whether the store has reached a level at which the node serves. Until then it votes,
-  /// replicates, responds to reads and keeps its pins, but takes no write and no address.
+  /// Whether the cluster's feature level is at least `oldestLive`. Below it, the node votes,
+  /// replicates, serves reads and keeps its pins, but accepts no write and acquires no address.
   package var isLive: Bool { store.level >= .oldestLive }
 
   /// Whether this node is the leader, has applied every entry of earlier terms, and may propose.

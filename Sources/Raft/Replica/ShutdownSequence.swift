@@ -49,7 +49,7 @@ struct ShutdownSequence: Sendable {
   }
 
   mutating func receiveStatus(_ bytes: Bytes, from peer: NodeID, _ node: inout ReplicaState) {
-    // A report that cannot be decoded counts as silence, which has a deadline.
+    // Ignore an undecodable report. `SuccessionMonitor` times out if no valid one arrives.
     guard succession != nil, let report = try? NodeStatusReport(decoding: bytes),
       report.status.id == peer
     else { return }

@@ -8,9 +8,10 @@ package struct StateImage: Hashable, Sendable {
   /// Nil if nothing has been applied.
   let snapshot: SnapshotDescriptor?
   let view: StoreView
-  /// Nil if one of them is not in memory, as soon after a start.
+  /// The log entries after `snapshot`. Nil if any is not in memory, as soon after a start.
   let entries: [Entry]?
-  /// How many snapshots the log had adopted when it requested this image. Nil at a stop.
+  /// How many snapshots had been registered with the log when this image was requested. A later
+  /// registration makes the image outdated. Nil at shutdown.
   let adoptions: Int?
 
   /// Nil while the state is corrupt.

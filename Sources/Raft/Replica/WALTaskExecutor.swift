@@ -98,7 +98,8 @@ package struct WALTaskExecutor<Files: FileSystem> {
   /// Records the end of the log at a clean stop, after the last call to `perform`.
   package func recordSyncedEnd() throws(LogError) { try log.recordSyncedEnd() }
 
-  /// Writes the end of an idle log. After a failure, the log is read as after any crash.
+  /// Records an idle log's last position on disk, so that recovery can detect lost entries. A
+  /// failure is ignored: recovery then treats the log's tail as after any crash.
   package mutating func writeSyncedEnd() {
     guard keeper.loss == nil else { return }
     unsyncedEnd = (try? log.writeSyncedEnd()) ?? unsyncedEnd
@@ -147,7 +148,8 @@ package struct WALTaskExecutor<Files: FileSystem> {
       case .adopt(let snapshot, let input):
         try log.adopt(snapshot)
         adoptions += 1
-        // The file was not open since it was finished, and the log may be reset to it next.
+        // The snapshot file may have been deleted since it was closed. Check before a log reset
+        // comes to depend on it.
         try checkFiles()
         responses.append(input)
       case .spareJobFinished(let job, let isDone):
@@ -171,7 +173,8 @@ package struct WALTaskExecutor<Files: FileSystem> {
       try log.saveBallot(hardState)
       return true
     } catch {
-      // The file needs new space if something has truncated it. Stopping would lose the others.
+      // A hard state write runs out of space only if its file was truncated. Treat that as file
+      // loss, because exiting would also lose any deleted files that are still open.
       guard case .poisoned(let cause) = error, cause.shortage != nil else { throw error }
       try checkFiles()
       guard let loss = keeper.loss else { throw error }

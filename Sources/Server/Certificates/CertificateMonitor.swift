@@ -43,8 +43,8 @@ final class CertificateMonitor: Sendable {
         return false
       }
       var chain = chain
-      // No member can renew its certificate beyond the cluster's CA, so closing peer connections at
-      // that moment would stop the whole cluster and its addresses.
+      // Keep a peer connection open if its chain expires only with the cluster's CA. No member
+      // could renew, so closing would stop the whole cluster and its addresses.
       if role != .clientPort, chain.expiry >= state.trust.caExpiry { chain.expiry = .distantFuture }
       state.connections[id] = Connection(
         channel: channel, role: role, chain: chain, own: context.trust.node)

@@ -33,7 +33,7 @@ package final class HandshakeScheduler {
   private var queues = Priority.allCases.map { _ in CircularBuffer<any Step>() }
   private var compactionThreshold = Limits.handshakeQueueSlack
   private var budget = Limits.handshakeBudget
-  /// The CPU time of the steps for which no pause has been completed yet.
+  /// The handshake CPU time charged against `budget`. `scheduleRenewal` refunds it after a pause.
   private var spent = TimeAmount.zero
   private var isRunning = false
   private var wasPreferredLast = false
@@ -54,7 +54,7 @@ package final class HandshakeScheduler {
 
   func submit(_ step: any Step, _ priority: Priority) {
     queues[priority.rawValue].append(step)
-    // Connection limits bound only the open connections in the queues.
+    // Purge the steps of closed connections, which no connection limit bounds.
     if queuedCount > compactionThreshold {
       queues = queues.map { $0.filter { !$0.isCanceled } }
       compactionThreshold = 2 * queuedCount + Limits.handshakeQueueSlack

@@ -43,19 +43,19 @@ package enum Limits {
   /// The CPU time for handshakes between two polls of a loop's sockets: about two handshakes.
   static let handshakeBudget = TimeAmount.milliseconds(2)
 
-  /// The most that a busy I/O thread raises that budget to. A request spans a few iterations, so
-  /// handshakes delay it by a small multiple of this.
+  /// The highest value to which a busy I/O thread raises `handshakeBudget`. A request spans a few
+  /// iterations, so handshakes delay it by a small multiple of this.
   static let maxHandshakeBudget = TimeAmount.milliseconds(10)
 
-  /// On the replica thread, used budget returns after this multiple of it, which limits handshakes
-  /// to a fifth of the time.
+  /// On the replica thread, handshakes pause for this multiple of the CPU time that they used,
+  /// which limits them to a fifth of the time.
   static let handshakePauseFactor = 5
 
   /// The longest such pause, so that one slow step cannot make members' handshakes time out.
   static let maxHandshakePause = TimeAmount.milliseconds(250)
 
-  /// After this many waits, a started handshake no longer goes before new ones. It needs two or
-  /// three, and one that arrives byte by byte would otherwise take every turn.
+  /// How often a started handshake may be queued ahead of new ones. A normal one needs two or three
+  /// steps, and one that arrives byte by byte would otherwise starve the others.
   static let priorityHandshakeSteps = 8
 
   /// The queued input above which a connection is no longer read, or is closed if it precedes

@@ -73,11 +73,11 @@ package final class ScheduledHandshakeHandler: ChannelDuplexHandler, RemovableCh
     } else {
       scheduler.submit(self, goesFirst ? .started : .new)
     }
-    // A step that ran at once took nobody's turn.
+    // Count only a step that had to wait, because one that ran at once delayed no other handshake.
     if isQueued { waitedSteps += 1 }
   }
 
-  /// `run` sends this event together with the input.
+  /// Drops the event, because `run` fires it after delivering the queued input.
   package func channelReadComplete(context: ChannelHandlerContext) {}
 
   package func read(context: ChannelHandlerContext) {

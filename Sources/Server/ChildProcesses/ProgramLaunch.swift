@@ -3,8 +3,8 @@ internal import Glibc
 internal import ProcessSupport
 internal import Synchronization
 
-/// The way of a child from vfork(2) to the end of exec(2). The thread that forks is blocked for all
-/// of it, so each launch has its own. Killing the child releases that thread.
+/// Tracks a child process from vfork(2) until exec(2) completes. The forking thread is blocked
+/// meanwhile, so each launch has its own thread. Killing the child unblocks that thread.
 final class ProgramLaunch: Sendable {
   /// The launches whose threads are still blocked. Some file systems make a child unkillable.
   private static let blocked = Mutex<[ProgramLaunch]>([])

@@ -8,7 +8,7 @@ internal import Synchronization
 /// Hashes passwords for all event loops, skipping canceled requests. Users take turns, so that
 /// wrong passwords for one do not delay another. Concurrent requests with one digest share a hash.
 ///
-/// Event loops are only given tasks under the lock, so that none gets one after `stop`.
+/// Tasks are submitted to event loops only under the lock, so that none is submitted after `stop`.
 final class PasswordHashQueue: Sendable {
   typealias Outcome = Result<PasswordDerivedKey?, ClientError>
 
@@ -23,7 +23,7 @@ final class PasswordHashQueue: Sendable {
   private struct Job {
     let work: @Sendable () -> PasswordDerivedKey?
     var waiters: [Waiter]
-    /// Kept until the first waiter has had the chance to cache it.
+    /// The result of hashing. The job is kept until its first waiter has been able to cache it.
     var outcome: Outcome?
   }
 

@@ -107,7 +107,7 @@ package final class UserAuthenticator: Authenticator {
       return completion(.failure(.badPassword))
     }
     let (salt, (cost, passes)) = (PasswordRecord.randomSalt(), strength)
-    // New passwords take their turns under a name that no user can have.
+    // Queue under the empty user name, so that new passwords use no real user's share of the queue.
     cache.hashes.run(Data(salt), for: "", on: loop, isWanted: isWanted) {
       PasswordDerivedKey(password, salt: salt, cost: cost, passes: passes)
     } completion: { hashed in

@@ -4,7 +4,7 @@ internal import PosixStorage
 
 /// Checks the kernel's limits that a node can run into.
 package enum HostSettings {
-  /// A full table drops new connections, those of peers included. Empty without the module.
+  /// Checks the conntrack table, which drops new connections when full. Empty without conntrack.
   package static var connectionTracking: [HostCheck] {
     func number(_ name: String) -> Int? {
       ProcFileReader.lines("/proc/sys/net/netfilter/nf_conntrack_\(name)").first.flatMap { Int($0) }

@@ -18,7 +18,7 @@ package struct PathProbe: Sendable {
   package func run(on loop: any EventLoop) async -> [HostCheck] {
     async let client = connect("client_port", to: member.clientAddress, on: loop) { _ in [] }
     var peer: [HostCheck] = []
-    // One delayed packet is no finding.
+    // Repeat a slow measurement, so that one delayed packet is not reported as a slow network.
     for _ in 0..<Limits.roundTripAttempts {
       peer = await connect(HostCheck.peerPort, to: member.peerAddress, on: loop, then: measure)
       guard peer.compactMap(\.code) == [.networkSlow] else { break }
@@ -73,7 +73,8 @@ package struct PathProbe: Sendable {
       try? await Task.sleep(for: .milliseconds(10))
     }
     let isLost = (try? await socket.getTCPInfo().get().tcpi_unacked) ?? 0 > 0
-    // A frozen member acknowledges the segment, but that looks the same as one that never left.
+    // If nothing is unacknowledged but the connection is open, the MTU test is inconclusive: either
+    // the member is frozen, or the segment was never sent.
     guard isLost || !channel.isActive else { return [roundTrip] }
     let outcome = "reaches \(member.id)" + (isLost ? " with small packets, but not" : "")
     return [

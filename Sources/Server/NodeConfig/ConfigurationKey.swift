@@ -58,7 +58,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
     allCases.contains { $0.section == name && $0.rawValue != name }
   }
 
-  /// Turns the Booleans that tools make of `on` and `off` back into those words.
+  /// For an on/off key, maps `true` and `false`, as YAML 1.1 tools rewrite them, to `on` and `off`.
   package func canonical(_ value: String) -> String {
     let switches: [Self] = [
       .nodeWitness, .readsLease, .healthMoves, .tlsClients, .tlsMembers, .tlsAsk, .debugCoreDumps,

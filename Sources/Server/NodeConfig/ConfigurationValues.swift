@@ -4,7 +4,7 @@ package struct ConfigurationValues {
   /// The path of the configuration file, from which the data directory is located. Nil if there is
   /// no file, or if an override such as a flag or environment variable sets `node.data`.
   package let fileLocatingData: String?
-  /// What the file has that may not be read as its author meant.
+  /// Warnings about parts of the file that were ignored, such as unsupported YAML tags.
   package let warnings: [String]
 
   /// A flag overrides the environment, which overrides the file.
@@ -44,7 +44,8 @@ package struct ConfigurationValues {
     warnings = stored?.warnings ?? []
     fileLocatingData = overrides[.nodeData] == nil ? stored?.path : nil
     for key in ConfigurationKey.allCases where key.isQuantity {
-      // YAML reads `[1,5h]` as two items, but nobody keeps so few revisions beside an age.
+      // YAML splits `[1,5h]` into two items. A first item under three characters is too small for a
+      // revision count, so rejoin without a space to detect the decimal comma.
       let items = values[key] ?? []
       let text = items.joined(separator: (items.first?.count ?? 0) < 3 ? "," : ", ")
       if let problem = AmbiguousNumber.problem(in: text) { throw .ambiguous(key, problem) }

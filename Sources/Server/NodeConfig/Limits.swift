@@ -4,7 +4,7 @@ enum Limits {
   static let fileBytes = 1 << 20
   /// The values in node.yaml after aliases are expanded. A real one has fewer than a thousand.
   static let values = 100_000
-  /// Settings nest three levels deep. The rest lets an error name the misplaced key.
+  /// The maximum YAML nesting. Settings need three levels; more lets an error name a misplaced key.
   static let depth = 16
   /// The `%TAG` and `%YAML` lines in any YAML file. Real files have at most a few.
   static let directives = 1000

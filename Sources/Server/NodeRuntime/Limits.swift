@@ -1,8 +1,8 @@
 enum Limits {
-  /// Watch events in all mailboxes of a node. The replica produces this much in a few steps, which
-  /// keeps the I/O threads busy.
+  /// The maximum bytes of watch events queued for all I/O threads. The replica produces this much
+  /// in a few steps, which keeps those threads busy.
   static let eventBacklogBytes = 32 << 20
-  /// Calls in all mailboxes of a node. More than the APIs' budgets for running requests.
+  /// The maximum bytes of calls queued for the replica thread. Exceeds the APIs' request budgets.
   static let callBacklogBytes = 128 << 20
   /// An allowance for a queued call's context and callbacks.
   static let queuedCallOverhead = 1 << 10

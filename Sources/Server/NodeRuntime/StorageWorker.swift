@@ -9,7 +9,7 @@ package final class StorageWorker<Files: FileSystem & Sendable>: Sendable {
   private let problem: @Sendable () -> String?
   private let spares: WALSegmentPreallocator<Files>
   private let prober: WorkerThread<Void>
-  /// Has its own thread, so that neither an append nor a long spare job waits for the other.
+  /// Syncs the file that records the log's end, without delaying appends or segment preallocation.
   private let endSyncer: WorkerThread<SyncedEndFile>
   let growth = LogGrowthCounter()
   let times = LogWriteLatencies()

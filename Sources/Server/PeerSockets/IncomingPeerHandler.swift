@@ -106,9 +106,8 @@ final class IncomingPeerHandler: ChannelInboundHandler {
     channel = nil
   }
 
-  /// Closes this connection, because the peer has opened `successor`. If it did so to start TLS or
-  /// to change a certificate, it sends here until it is welcomed there, so those frames get time to
-  /// arrive.
+  /// Closes this connection, because the peer has opened `successor`. If that starts TLS or changes
+  /// a certificate, closing is delayed: the peer sends here until the new handshake completes.
   func close(replacedBy successor: IncomingPeerHandler) {
     guard let channel, successor.isEncrypted, hello?.identity == successor.hello?.identity,
       verifiedPeer?.certificate != successor.verifiedPeer?.certificate

@@ -39,7 +39,7 @@ final class OutgoingPeerLink {
   private var addresses: [SocketAddress] = []
   /// The IP addresses that the member's name last resolved to.
   private var resolvedHosts: [String] = []
-  /// The IP address that the member last connected from, which NAT or routing may make another one.
+  /// The member's last source IP address. NAT or routing can make it differ from `resolvedHosts`.
   var sourceHost: String?
   private var lastFailure: PeerLinkError?
   /// Whether the next connection attempt uses plaintext. If both plaintext and TLS are allowed,

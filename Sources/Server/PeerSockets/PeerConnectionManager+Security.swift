@@ -109,8 +109,8 @@ extension PeerConnectionManager {
 }
 
 extension IncomingPeerHandler {
-  /// A plaintext handshake starts with its length. Three bytes of a TLS record would encode one
-  /// above the limit.
+  /// Tells TLS from plaintext by the first three bytes. A plaintext handshake starts with its
+  /// length, and a TLS record header read as a length would exceed the limit.
   fileprivate func makeTLSDetector(_ security: any PeerSecurity) -> TLSDetector {
     TLSDetector(reading: 3) { [self] isTLS, bytes, insert in
       guard isTLS else {

@@ -26,7 +26,7 @@ package struct VerifiedPeer: Sendable {
   /// A log index at which this member was already admitted to the cluster. It comes from the
   /// member's certificate, and may increase when that certificate is renewed.
   package let since: LogIndex
-  /// In DER.
+  /// The member's DER-encoded certificate.
   let certificate: [UInt8]
   /// Checks the member's signature of `bytes`.
   package let verify: @Sendable (_ bytes: [UInt8], _ signature: [UInt8]) -> Bool

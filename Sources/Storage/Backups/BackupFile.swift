@@ -12,8 +12,8 @@ package struct BackupFile: Hashable, Sendable {
     /// complete. It shares its base name with the preceding snapshot, and is the only kind of file
     /// that is overwritten. Older releases ignore this extension.
     case heartbeat
-    /// An empty file that marks a `BackupRollback`. In place of a last index, its name has a
-    /// revision above all that the lost history issued. Older releases ignore this extension.
+    /// An empty file that marks a `BackupRollback`. In place of a last log index, its name has a
+    /// revision higher than any issued before the rollback. Older releases ignore this extension.
     case rollback
   }
 

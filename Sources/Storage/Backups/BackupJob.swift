@@ -27,11 +27,12 @@ package enum BackupJob: Sendable {
     }
   }
 
-  /// What the deletion of old chains must know beyond the directory's listing.
+  /// What pruning must know beyond the directory listing. Pruning deletes whole chains: a snapshot
+  /// and the log files that follow it.
   package struct Retention: Sendable {
     /// The snapshot of the newest chain, which is never deleted.
     var newest: BackupFile?
-    /// The start time of a snapshot that is not yet verified, and so replaces no other.
+    /// The start time of the snapshot being written. Pruning ignores it until it is verified.
     var pendingSince: UInt64?
     /// Snapshots known to be corrupt despite valid headers.
     var corrupt: [BackupFile] = []
@@ -41,14 +42,17 @@ package enum BackupJob: Sendable {
 
   package enum Outcome: Sendable {
     case done
+    /// `wasCostly` is true if the job filled the disk or failed only after writing its file.
     case failed(cause: String, wasCostly: Bool)
     /// - Parameter latestSecond: The latest time in the files of this node, and of any node.
-    /// - Parameter rollback: The revision that ends the report of the rollbacks on record.
+    /// - Parameter rollback: The revision in the last rollback marker, if there is one. Lower
+    ///   revisions may have been issued before that rollback.
     case opened(
       BackupPlanner, since: UInt64, latestSecond: (own: UInt64, any: UInt64), rollback: Revision?)
     /// The heartbeat file is not the one that this process wrote last.
     case heartbeatDiffers
-    /// There is room on the data's disk, but less than twice the reserve.
+    /// The backups share the data's disk, which has less than twice the reserve free. `room` is the
+    /// bytes of log files after which to start a new snapshot.
     case crowded(room: Int)
     case wrote(BackupFile)
     case damaged(BackupFile, cause: String, isCorrupt: Bool)

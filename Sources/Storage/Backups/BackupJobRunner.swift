@@ -60,7 +60,8 @@ package struct BackupJobRunner<Files: FileSystem> {
       }
     case .markRollback(let marker): try writer.mark(marker)
     case .makeRoom(let bytes, let reserve, let retention):
-      // While a snapshot is being written, this may be the only call that would notice a hang.
+      // Query the free space even if it is not needed. While a snapshot is being written, this may
+      // be the only call that detects a hung backup directory.
       let free = try files.freeSpace()
       guard host.sharesDataDisk() else { return .done }
       try makeRoom(for: reserve + bytes, retention)
@@ -99,7 +100,8 @@ package struct BackupJobRunner<Files: FileSystem> {
     }
   }
 
-  /// Omits the file name, which changes each time, and advice that applies only to the Raft log.
+  /// Describes `error` for the backup status. Omits the file name, which changes on every attempt,
+  /// and advice that applies only to the Raft log.
   private func cause(_ error: LogError) -> String {
     if let shortage = error.shortage {
       return shortage == .bytes

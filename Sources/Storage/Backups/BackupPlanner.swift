@@ -7,14 +7,16 @@ package struct BackupPlanner: Sendable {
   package private(set) var lastHandledIndex: UInt64 = 0
   /// The newest snapshot.
   package private(set) var snapshot: BackupFile?
-  /// When it was begun by the node's clock. Its name may have a later time after a rollback.
+  /// When the newest snapshot was started, by this node's clock. After a rollback, its file name
+  /// may have a later time.
   private var snapshotStart: UInt64?
   /// The log files after the newest snapshot.
   private var logs: [BackupFile] = []
   /// Whether files from before this process started have entries that the node has not yet applied
   /// again.
   package private(set) var isAheadOfNode = false
-  /// The state at the end of the last readable one of those files, until it has been compared.
+  /// The state at the end of the last readable backup file from before this process started.
+  /// Cleared once `compare` has checked it against the node's log.
   private(set) var previousRunEnd: SnapshotDescriptor?
   private var hasGap = true
   /// The snapshot that is being written.
@@ -64,7 +66,8 @@ package struct BackupPlanner: Sendable {
     guard isAheadOfNode else { return false }
     if let old = previousRunEnd, end.position.index >= old.position.index {
       previousRunEnd = nil
-      // The same index may be out of sight in a Raft snapshot. A later one still says something.
+      // Compare at the backup's last index. If a Raft snapshot skipped that entry, use a later one,
+      // whose term and time can still reveal a rollback.
       var (position, time, hash) = (end.position, end.logTime, Optional(end.stateHash))
       if let at = applied.firstIndex(where: { $0.index >= old.position.index }) {
         (position, time) = (applied[at].position, applied[at].logTime)
@@ -75,8 +78,9 @@ package struct BackupPlanner: Sendable {
       }
       if old.contradicts(position, at: time) { return true }
       let isSameIndex = position.index == old.position.index
-      // Another state after the same entry means that a node diverged. Another membership may mean
-      // a second restore of the same snapshot; an ordinary change only costs a snapshot.
+      // Start a new snapshot if the state hashes differ (a node diverged) or the memberships do
+      // (perhaps a second restore of one snapshot; after an ordinary change it is merely
+      // redundant).
       let isSameState = isSameIndex && hash ?? old.stateHash == old.stateHash
       if !isSameState || old.membership != end.membership { hasGap = true }
     }

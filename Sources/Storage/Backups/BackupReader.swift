@@ -25,7 +25,7 @@ package struct BackupReader<Files: FileSystem> {
     /// Whether the directory also contains backups from a later recovery epoch (the cluster's
     /// generation after a disaster recovery).
     package fileprivate(set) var hasLaterEpoch = false
-    /// A file with later writes whose end is missing, if no intact file follows it.
+    /// A truncated file with writes after this state. Set only if no intact file follows it.
     package fileprivate(set) var cutOffFile: String?
     /// The rollbacks in this state's recovery epoch, with the end of the history that each one
     /// lost, and whether this state is from that history.
@@ -289,8 +289,9 @@ package struct BackupReader<Files: FileSystem> {
     let later = all.filter {
       $0.kind != .heartbeat && $0.cluster == cluster && $0.entries.upperBound > index.number
     }
-    // A copy may be interrupted in several files at once. Otherwise only the second of `known` can
-    // be restored, which is the time that the error names.
+    // Accept the state if all later files are truncated, as by an interrupted copy. Otherwise
+    // writes are missing, so accept only a request for the second of `known`, which the error
+    // suggests.
     if later.allSatisfy(isCutOff) {
       let skipped = cutOffSnapshots.first { $0.createdAt >= known.milliseconds / 1000 }
       state.cutOffFile = (later.first ?? skipped)?.name

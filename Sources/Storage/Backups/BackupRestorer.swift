@@ -146,7 +146,8 @@ package struct BackupRestorer<Files: FileSystem> {
     }
   }
 
-  /// Advises the last time that restores, given the time until which the files are intact.
+  /// The `--at` option for the latest restorable time, given that the files are intact until
+  /// `known`.
   private func advice(_ known: LogTime) -> String {
     let margin = overwritesKeys ? min(1000, known.milliseconds) : 0
     return "--at '\(utc(LogTime(milliseconds: known.milliseconds - margin)))'"

@@ -23,8 +23,8 @@ struct BackupRollback {
       (file.createdAt, file.kind == .rollback ? 0 : file.entries.upperBound)
     }
     var found: [BackupRollback] = []
-    // Each node's file with the highest index since the last rollback. A node without one can only
-    // be reporting the rollback that another node has reported already.
+    // Each node's file with the highest index since the last rollback. A marker from a node without
+    // such a file is a duplicate of another node's marker.
     var highest = SortedMap<NodeID, BackupFile>()
     for file in files.sorted(by: { order($0) < order($1) }) where file.kind != .heartbeat {
       let earlier = highest[file.node]
@@ -50,8 +50,8 @@ struct BackupRollback {
 }
 
 extension [BackupRollback] {
-  /// Whether what was written at `second` and ends at `index` is part of a history, which is
-  /// identified by the number of rollbacks before it.
+  /// Whether a file written at `second` and ending at log `index` belongs to the given history.
+  /// Histories are numbered by how many rollbacks precede them.
   func history(_ history: Int, includes index: UInt64, writtenAt second: UInt64) -> Bool {
     let own = count { $0.second <= second }
     return own <= history && self[own..<history].allSatisfy { index <= $0.sharedIndex }
@@ -59,8 +59,8 @@ extension [BackupRollback] {
 }
 
 extension SnapshotDescriptor {
-  /// Whether this state and the entry at `other` cannot be from one log, along which terms and
-  /// times never decrease.
+  /// Whether this state and the entry at `other` cannot come from the same log, because terms and
+  /// times never decrease along a log.
   func contradicts(_ other: LogPosition, at time: LogTime) -> Bool {
     other.index >= position.index && (other.term < position.term || time < logTime)
       || other.index <= position.index && (other.term > position.term || time > logTime)

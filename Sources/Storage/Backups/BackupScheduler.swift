@@ -66,8 +66,9 @@ package struct BackupScheduler {
   private var hashes: [UInt64] = []
   private var bytes = 0
   private var lastState: SnapshotDescriptor?
-  /// The first applied entry of each recent term. A rolled back cluster begins one where its lost
-  /// history went on, which shows even if the directory appears much later.
+  /// The first applied entry of each recent term. After a rollback, a new term starts at an index
+  /// that the backups already cover. These entries reveal that even if the backup directory becomes
+  /// available much later.
   private var termStarts: [(position: LogPosition, time: LogTime)] = []
   private var secondsUntilBatch = 0
   private var batches: [Batch] = []
@@ -83,12 +84,13 @@ package struct BackupScheduler {
 
   /// Nil until the directory has been listed.
   private var plan: BackupPlanner?
-  /// The second in which this history began. No new file is named after an earlier one, even if the
-  /// clock was rolled back with the disks.
+  /// The Unix time of the last rollback, or zero. New file names never have an earlier time, even
+  /// if the clock was rolled back with the disks.
   private var historyStart: UInt64 = 0
   private var latestSecond: (own: UInt64, any: UInt64) = (0, 0)
   private var unwrittenMarker: BackupFile?
   private var rollback: Revision?
+  /// The `rollback` value of the last `Effect.compared`, or `.none` before the first.
   private var reportedComparison: Revision??
   private var heartbeat: (after: BackupFile, time: LogTime)?
   private var audit: (at: UInt64?, hasRun: Bool) = (nil, false)
@@ -96,7 +98,8 @@ package struct BackupScheduler {
   /// `Batch.confirmed` of the snapshot that is being written.
   private var snapshotConfirmed: LogTime?
   private var bytesSinceSnapshot = 0
-  /// The bytes of log files after which a crowded disk needs a new chain.
+  /// The bytes of log files after which a nearly full disk needs a new snapshot, so that the older
+  /// files can be deleted.
   private var room = Int.max
 
   // Failures are tracked separately, because different events clear them: a batch that gets as far
@@ -159,7 +162,8 @@ package struct BackupScheduler {
     case .confirmed(let time):
       isConfirming = false
       guard let time else { break }
-      // Only a confirmed batch can show that the files are ahead of the cluster.
+      // Only a batch that a quorum has confirmed as current can prove a rollback, so submit one
+      // now.
       let isAwaited = confirmed == nil && plan?.isAheadOfNode == true
       (confirmed, secondsUnconfirmed) = (time, 0)
       if isAwaited { submit(state()) }
@@ -236,14 +240,16 @@ package struct BackupScheduler {
     switch stage {
     case .open: return plan == nil ? .open(snapshotInterval: snapshotInterval) : nil
     case .compareHeartbeat:
-      // A VM that is reverted with its memory continues this process, among files from its future.
+      // Check that the heartbeat file is the one written last. If the VM was reverted together with
+      // its memory, this process continues while the directory has newer files.
       guard let heartbeat, chain != nil, retention.pendingSince == nil else { return nil }
       return .compareHeartbeat(after: heartbeat.after, heartbeat.time)
     case .compareLog:
       compareLog(with: batch)
       return unwrittenMarker.map { .markRollback($0) }
     case .makeRoom:
-      // Until they are compared, the chains may be from before a rollback.
+      // Delete nothing until the files have been compared with the node's log: they may hold writes
+      // that a rollback lost.
       let deletable = plan?.isAheadOfNode == false ? retention : BackupJob.Retention()
       return .makeRoom(bytes: batch.bytes, reserve: batch.state.reserve, deletable)
     case .log:
@@ -266,8 +272,8 @@ package struct BackupScheduler {
       else { return nil }
       return .writeHeartbeat(end, time, after: snapshot)
     case .snapshot:
-      // The newest chain never gives way, so it must end before its log takes the remaining room.
-      // An early snapshot that has failed is repeated, because only a snapshot ends its failure.
+      // The newest snapshot and its log files are never pruned, so take a new snapshot before they
+      // fill the disk. Also take one after a failure, which only a new snapshot clears.
       let isEarly = bytesSinceSnapshot > room || chainFailure != nil
       let index = end.position.index
       if plan?.beginSnapshot(at: index, now: now, isEarly: isEarly, isShuttingDown: isLast) == true
@@ -292,8 +298,9 @@ package struct BackupScheduler {
     }
     guard isRolledBack == true || wasPassed == true else { return }
     historyStart = max(batch.state.now, latestSecond.any + 1)
-    // The bound follows from the end of the lost history, so that a node that returns after the
-    // raise does not ask for another. Revisions from an import may be far beyond any time.
+    // Compute a revision above all that the rollback lost. It derives from the last backup's time,
+    // not the clock, so a node that returns after the operator raised the revision does not request
+    // another raise. Imported revisions may be far above any time-based value.
     let timeBased = Store.resumedRevision(
       at: UInt32(clamping: historyStart + Limits.clockSkewSeconds), after: Revision(0))
     let bound = Store.resumedRevision(
@@ -327,7 +334,8 @@ package struct BackupScheduler {
       (plan, historyStart, latestSecond, rollback) = (found, since, latest, bound)
       retention.newest = found.snapshot
       if chainFailure != nil { plan?.recordGap() }
-      // Only look for other clusters' files. Nothing may be deleted before the comparison.
+      // With an empty retention, this only looks for other clusters' files. Nothing may be deleted
+      // before the backups have been compared with the node's log.
       run(.prune(keep: keep, BackupJob.Retention()))
       // The previous process may have exited before `backup.command` copied its last files.
       if found.snapshot != nil { written.files += 1 }

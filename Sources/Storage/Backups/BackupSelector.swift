@@ -37,8 +37,8 @@ package struct BackupSelector: Hashable, Sendable, CustomStringConvertible {
     return selectors
   }
 
-  /// Status shows an epoch without its ID. That form selects all recoveries with that epoch number,
-  /// unless it is also the exact name of one.
+  /// Returns the selected cluster's files. An epoch that matches no file name exactly is taken as a
+  /// plain epoch number, as status shows it, and selects all recoveries with that number.
   func select(_ files: [BackupFile]) -> [BackupFile] {
     let own = files.filter { $0.cluster.number == number }
     guard let epochWord else { return own }

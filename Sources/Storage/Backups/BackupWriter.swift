@@ -22,7 +22,8 @@ package struct BackupWriter<Files: FileSystem> {
 
   private func isOwn(_ file: BackupFile) -> Bool { file.cluster == cluster && file.node == node }
 
-  /// This node's files since the last rollback. It neither continues nor deletes any others.
+  /// This node's files since the last rollback, and that rollback's time. The writer never extends
+  /// or deletes other files.
   private func currentHistory(among names: [String]) -> (files: [BackupFile], since: UInt64) {
     let all = BackupFile.all(names).filter { $0.cluster == cluster }
     let isMarked = all.contains { $0.kind == .rollback }
@@ -156,7 +157,8 @@ package struct BackupWriter<Files: FileSystem> {
     let own = currentHistory(among: try files.list("")).files.filter {
       $0 == newest || $0.kind != .snapshot || $0.createdAt != retention.pendingSince
     }
-    // The newest comes last even if the clock has gone back since an idle cluster's last snapshot.
+    // Put `newest` last explicitly. In an idle cluster, snapshots share an index and sort by time,
+    // and the clock may have gone back.
     let snapshots = own.filter { $0.kind == .snapshot && $0 != newest } + [newest]
     let intact = snapshots.filter { !retention.corrupt.contains($0) && header(of: $0) != nil }
     let kept = (intact.suffix(max(1, count(intact.count))) + [newest]).flatMap {

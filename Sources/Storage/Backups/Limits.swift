@@ -1,6 +1,7 @@
 /// Timing and size limits for backups.
 package enum Limits {
-  /// The elections since a start after which a directory that appears late still shows a rollback.
+  /// The number of recent terms whose first entry is kept, to detect a rollback even if the backup
+  /// directory becomes available long after startup.
   static let rememberedTerms = 256
   /// The maximum time in seconds that log entries are buffered before being written to a backup
   /// file; reaching `logBytes` triggers the write sooner. A busy cluster thus writes 8,640 files a
@@ -37,7 +38,7 @@ package enum Limits {
   /// The maximum number of uncompressed bytes read from one backup log file. Valid files are far
   /// smaller: they hold at most `logBytes` plus the entries applied in one event-loop iteration.
   static let readBytes = 1 << 30
-  /// How far a revision that an operator has raised may be ahead of this node's clock. One that is
-  /// further ahead comes from an import.
+  /// How many seconds a time-based revision that an operator has raised may be ahead of this node's
+  /// clock. A revision further ahead is taken to be imported from another store.
   static let clockSkewSeconds: UInt64 = 60
 }

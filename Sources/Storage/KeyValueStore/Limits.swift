@@ -38,7 +38,7 @@ enum Limits {
   static let traversedVersions = 1_000_000
   /// The number of compared value bytes that take about as long as visiting a key.
   static let comparedBytesPerKey = 512
-  /// The keys charged for searching a tree or for finding a changed key: one full leaf.
+  /// How many keys a scan limit counts for one tree search or one changed key: a full leaf.
   static let keysPerSearch = 64
   /// The base number of compacted key versions freed per applied log entry. Two more are freed for
   /// each version that the entry adds, so the backlog drains under any load. The number is low
@@ -100,7 +100,8 @@ enum Limits {
   /// the restored revision is already higher, it is instead rounded up to the next multiple of this
   /// value, which corresponds to eleven days at `revisionsPerSecond`.
   static let revisionJump: UInt64 = 1_000_000_000_000
-  /// A revision that is less than this far ahead of the clock comes from an earlier raise.
+  /// A time-based revision less than this many seconds ahead of the clock is taken to come from an
+  /// earlier `raiseRevision`.
   static let repeatedRaiseSeconds: UInt32 = 60
   /// The maximum target of a `raiseRevision` command. It is half of 2^53, JavaScript's integer
   /// limit, to leave room for later writes.
@@ -153,11 +154,11 @@ enum Limits {
   static let expiryBucketSearch = 1024
   /// The memory of a version's metadata and its place in a tree.
   static let versionOverheadBytes = 80
-  /// The versions that one search for an early compaction visits, in about 10 ms. Freeing as many
-  /// takes a few seconds.
+  /// The maximum key versions that `Store.compaction(freeing:through:)` visits, in about 10 ms.
+  /// Freeing as many takes a few seconds.
   static let historySearch = 200_000
-  /// A clock of at least this many microseconds, in the year 2255, gives no fencing token. That
-  /// leaves 2^40 further tokens below 2^53, the limit of JavaScript's integers.
+  /// The exclusive limit for time-based fencing tokens, in microseconds since 1970 (the year 2255).
+  /// It leaves 2^40 further tokens below 2^53, the limit of JavaScript's integers.
   static let timedToken: UInt64 = 1 << 53 - 1 << 40
   /// The size of each snapshot chunk except the last. A busy link transfers one in about 2 ms.
   static let chunkBytes = 256 << 10

@@ -24,7 +24,8 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
 
   private let root: String
   private let birth: @Sendable (Int32) -> UInt64
-  /// Open, so that its inode number is not reused. Negative while the directory is not locked.
+  /// A descriptor of the data directory, kept open so that its inode number is not reused. Negative
+  /// while the directory is not locked.
   private let directory = Mutex<Int32>(-1)
   private let owned = Mutex(Ownership())
 
@@ -70,7 +71,8 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
     }
   }
 
-  /// The locked directory's status, if `root` is known to lead elsewhere or nowhere.
+  /// The locked directory's status if the path `root` now names another directory or nothing.
+  /// Otherwise nil.
   var displaced: stat? {
     var (own, found) = (stat(), stat())
     guard directory.withLock({ fstat($0, &own) }) == 0 else { return nil }
@@ -89,7 +91,8 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
     }
     var nearest = FilePath(owned.withLock { $0.path })
     while Self.status(nearest.string) == nil, nearest.removeLastComponent() {}
-    // A directory that still has a name has kept its files, wherever it is now.
+    // Only a deleted directory may be recreated. One that was moved or unmounted still has its
+    // files.
     guard own.st_nlink == 0, Self.status(nearest.string)?.st_dev == own.st_dev else {
       throw elsewhere
     }
@@ -97,7 +100,8 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
     return root
   }
 
-  /// Nothing removes these on purpose, and the node would restart without its TLS or its settings.
+  /// Files whose deletion always counts as a loss, because the node would restart without its TLS
+  /// or its settings.
   private static let essentialFiles = [
     "tls/wanted", "tls/authority.pem", "tls/authority.key", "node.yaml",
   ]
@@ -108,11 +112,12 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
       && errno == ENOENT
   }
 
-  /// The subdirectories may be mount points too.
+  /// The device IDs of the `wal` and `snapshots` directories, which may be separate mounts.
   private var volumes: [dev_t?] {
     ["/wal", "/snapshots"].map { name in
       var link = stat()
-      // A dangling link proves no unmount: its target may have been deleted.
+      // A dangling symlink yields nil. It does not prove an unmount: its target may have been
+      // deleted.
       let exists = lstat(root + name, &link) == 0
       return (Self.status(root + name) ?? (exists ? nil : Self.status(root)))?.st_dev
     }
@@ -135,8 +140,9 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
     }
   }
 
-  /// The node and the operator remove most such files on purpose, so one that goes alone is
-  /// forgotten. That takes two checks, because a check can fall in the middle of a clean-up.
+  /// Caches the directory's small files for `restore`. A file that disappears by itself was
+  /// probably deleted on purpose, and is forgotten. That takes two checks, because the first may
+  /// run while the whole directory is being deleted.
   package func rememberOtherFiles() {
     var known = owned.withLock { $0.smallFiles }.filter { $0.value.checksMissed == 0 }
     for path in known.keys { known[path]?.checksMissed += 1 }
@@ -154,7 +160,8 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
     )
   }
 
-  /// Does not look at subdirectories or links: they may lead to a mount that hangs.
+  /// Lists the small regular files to cache. Skips subdirectories and symlinks, which may lead to a
+  /// hung mount.
   private static func smallFiles(in directory: String) -> [(String, stat)] {
     guard let stream = opendir(directory) else { return [] }
     defer { closedir(stream) }

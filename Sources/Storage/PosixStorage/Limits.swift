@@ -10,13 +10,15 @@ enum Limits {
   /// Steps of 16 MiB cut that delay to at most 7 ms without making the removal slower.
   static let shrinkStep = 16 << 20
 
-  /// A background write takes longer steps if a sync of one step, about 3 ms of data, takes longer
-  /// than this.
+  /// If syncing one step of a background write (about 3 ms of data) takes longer than this,
+  /// `SyncPacer` syncs less often.
   static let slowSync = Duration.milliseconds(10)
-  /// The most steps per sync. At 100 ms a sync, steps of 1 MiB then outpace `BackgroundThrottle`.
+  /// The maximum steps of a background write between syncs. Even at 100 ms per sync, 16 steps of 1
+  /// MiB are faster than `BackgroundThrottle` allows.
   static let stepsPerSync = 16
 
-  /// A node needs about five new files at a time. The rest is time for an operator to react.
+  /// The node warns below this many free inodes. It needs only about five at a time; the rest gives
+  /// an operator time to react.
   static let fewInodes = 100
   /// Free bytes that suffice for any single write or allocation: four log segments.
   static let ampleSpace = 256 << 20
@@ -27,8 +29,9 @@ enum Limits {
   static let lockAttempts = 50
   static let lockRetryMicroseconds: UInt32 = 2000
 
-  /// The files of a directory that a node keeps in memory, and the size of the largest: enough for
-  /// keys, certificates, configuration and the claims of hundreds of addresses.
+  /// The maximum number of small files per directory that `DataDirectoryKeeper` caches, and the
+  /// size limit of each: enough for keys, certificates, configuration and hundreds of address
+  /// claims.
   static let rememberedFiles = 1024
   static let rememberedBytes = 64 << 10
 

@@ -17,7 +17,7 @@ public struct PosixFileSystem: FileSystem, Sendable {
   /// The data directory.
   public let root: String
   private let access: Access
-  /// If set, no file is opened or changed while `root` leads to another directory than it locked.
+  /// If set, opening or changing a file fails while `root` no longer names the locked directory.
   package var keeper: DataDirectoryKeeper?
 
   /// - Parameter root: the path of the data directory. All methods except `makeRoot` require the
@@ -158,18 +158,20 @@ public struct PosixFileSystem: FileSystem, Sendable {
     return usage.freeBytes
   }
 
-  /// Mentions the blocks that are reserved for root, if there are many.
+  /// The out-of-space error for `path`. It mentions the blocks reserved for root, if there are
+  /// many.
   public func lackOfSpace(for path: String) -> FileSystemError {
     FileSystemError(.noSpace, "write", path, on: root)
   }
 
-  /// Completes a sentence about the node if its file system is running out of inodes.
+  /// A status warning, to follow the node's name, if the file system is running out of inodes.
   package var inodeWarning: String? {
     guard let free = VolumeUsage(of: root)?.freeInodes, free < Limits.fewInodes else { return nil }
     return "has only \(free) free inodes on its data volume: \(SpaceShortage.inodes.remedy)"
   }
 
-  /// Completes a sentence about the node if its limit is too low for a log segment or a snapshot.
+  /// A status warning, to follow the node's name, if `RLIMIT_FSIZE` is too low for a log segment or
+  /// a snapshot.
   package static func fileSizeWarning(snapshot bytes: UInt64?) -> String? {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_FSIZE.rawValue), &limit) == 0,

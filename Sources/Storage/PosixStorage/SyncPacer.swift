@@ -1,8 +1,8 @@
 /// Spaces the syncs that keep a large background write from filling the disk's queue.
 ///
-/// Normally every step of the write is synced. On a disk whose syncs are slow however little they
-/// flush, that only delays the job and the log's own syncs. So the steps per sync double for as
-/// long as the syncs get no longer. On a disk that lacks bandwidth they do get longer.
+/// Normally every step of the write is synced. If syncs are slow however little they flush, that
+/// only delays the job and the log's own syncs. So the steps per sync double as long as the sync
+/// time stays about the same. If it grows, bandwidth is the limit, and the steps per sync halve.
 struct SyncPacer {
   private var stepsPerSync = 1
   private var unsyncedSteps = 0

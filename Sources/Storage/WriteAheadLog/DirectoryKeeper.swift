@@ -4,14 +4,16 @@ package protocol DirectoryKeeper: Sendable {
   /// The path of the directory or its lock, if that is lost. Throws `.foreign` if the directory's
   /// path leads elsewhere, as it does once a volume is unmounted.
   func findLoss() throws(LogError) -> String?
-  /// Remembers the other files. Called only while nothing is lost.
+  /// Caches the small files that are not the log's, for `restore`. Called only while nothing is
+  /// lost.
   func rememberOtherFiles()
   /// Creates whichever is missing of the directory, the lock and the remembered files.
   func restore() throws
 }
 
 extension DirectoryKeeper {
-  /// Whether a file is not the log's, not incomplete, and not valid for one run only.
+  /// Whether a file should be cached for `restore`. False for the log's files, partial files, and
+  /// files that are valid for one process run only.
   package static func isOtherFile(_ name: String) -> Bool {
     let own = [OnDiskFormat.lockFile, OnDiskFormat.shutdownFile, OnDiskFormat.foundingFile]
     return !(own + OnDiskFormat.nodeDataNames).contains(name) && !name.hasSuffix(".partial")

@@ -1,4 +1,4 @@
-/// What a path names at one moment.
+/// The identity and size of the file at a path.
 public struct FileStatus: Hashable, Sendable {
   /// Differs between any two files that exist or are open at the same time, like an inode number.
   public let id: UInt64

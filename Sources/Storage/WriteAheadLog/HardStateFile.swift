@@ -27,8 +27,7 @@ struct HardStateFile<Files: FileSystem> {
     self.hardState = hardState
   }
 
-  /// Creates the file with an empty hard state (term 0, no vote). The caller must sync the
-  /// directory.
+  /// Creates the file with the given term and no vote. The caller must sync the directory.
   static func create(_ files: Files, _ identity: DiskIdentity, _ term: Term) throws(FileSystemError)
   {
     try files.removeIfExists(OnDiskFormat.hardStateFile)

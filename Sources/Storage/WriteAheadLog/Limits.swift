@@ -27,7 +27,8 @@ enum Limits {
   /// The bytes per read of a segment: few enough to be verified while they are in the CPU cache.
   static let segmentRead = 256 << 10
 
-  /// How often an inspection rereads damage: a record can go from absent to torn to synced.
+  /// How often an inspection rereads a record that looks corrupt. On a running node, a record can
+  /// go from absent to torn to synced.
   static let inspectionRereads = 3
 
   /// The minimum segment size in bytes: enough for the segment header and one small record.

@@ -16,15 +16,16 @@ package struct LogFileKeeper<Files: FileSystem> {
   private var lost: [String] = []
 
   package private(set) var loss: FileLoss?
-  /// Whether a file's contents are gone too, so that only `replaceLog` can end the loss.
+  /// Whether a lost file cannot be copied from its open descriptor, so that `replaceLog` must
+  /// rebuild it from the state in memory.
   package private(set) var needsState = false
-  /// Whether that file is a segment, and not only a snapshot.
+  /// Whether a log segment, and not only a snapshot, must be rebuilt from memory.
   private var needsEntries = false
 
   private var files: Files { log.files }
 
-  /// Newest segment first: a log that lacks older segments does not open, whereas one that lacks
-  /// newer ones would pass for complete after a crash.
+  /// The log's files, in the order in which to rewrite them. The newest segment is first: after a
+  /// crash, a log without older segments fails to open, but one without newer ones looks complete.
   private var paths: [String] {
     log.segments.reversed().map(\.path) + [OnDiskFormat.identityFile, OnDiskFormat.hardStateFile]
       + log.snapshots.map(\.path)
@@ -52,7 +53,7 @@ package struct LogFileKeeper<Files: FileSystem> {
 
   // MARK: Noticing
 
-  /// Looks for lost files. An error other than absence proves nothing, and changes nothing.
+  /// Looks for lost files. Other I/O errors are not treated as a loss.
   package mutating func check() throws(LogError) {
     try attempt { keeper in try keeper.findLosses() }
     if loss == nil { directory?.rememberOtherFiles() }
@@ -85,13 +86,14 @@ package struct LogFileKeeper<Files: FileSystem> {
 
   private mutating func isInPlace(_ path: String) throws -> Bool {
     let (status, kept) = (try files.statusIfExists(of: path), openFiles[path])
-    // Only a lack of descriptors keeps an existing file from being open.
+    // `kept` is nil for an existing file only if descriptors ran out. Assume that it is unchanged.
     let isSame = status != nil && status?.id == (kept?.status ?? status)?.id
     if path == OnDiskFormat.identityFile || path == OnDiskFormat.hardStateFile {
       return status != nil ? try hasOwnContents(path) && isSame : false
     }
     if let snapshot = log.snapshots.first(where: { $0.path == path })?.descriptor, !isSame {
-      // The node itself condemns snapshots, and may receive one that it already has.
+      // Not a loss if the node itself replaced the snapshot with a received copy, or quarantined
+      // it.
       if let reader = try? SnapshotReader(files, path: path),
         reader.descriptor.cluster == snapshot.cluster, (try? reader.endsWithHeader()) == true
       {
@@ -109,8 +111,8 @@ package struct LogFileKeeper<Files: FileSystem> {
     return false
   }
 
-  /// Whether the open segment lacks a record that it had, as after `cp` from a backup. The headers
-  /// are in different sectors, so one bad sector is left to the usual repairs.
+  /// Whether the segment lacks a record that was synced to it, as after `cp` from a backup. Both
+  /// header copies must differ, so that a single bad sector is left to the usual repairs.
   private func isOlderCopy(_ path: String) -> Bool {
     guard let segment = log.segments.first(where: { $0.path == path }),
       let file = openFiles[path]?.file
@@ -126,7 +128,8 @@ package struct LogFileKeeper<Files: FileSystem> {
     }
   }
 
-  /// Finds a file that was overwritten in place, by what identifies its contents.
+  /// Whether the file still has the expected identity, hard state or segment header. Detects a file
+  /// that was overwritten in place.
   private func hasOwnContents(_ path: String) throws(LogError) -> Bool {
     do throws(LogError) {
       if path == OnDiskFormat.identityFile {
@@ -152,7 +155,8 @@ package struct LogFileKeeper<Files: FileSystem> {
   // MARK: Rewriting
 
   /// Writes one lost file again, or ends the loss if a new check finds none.
-  /// - Parameter hardState: A newer one that waits to be saved. It must not be older than the log.
+  /// - Parameter hardState: A hard state that is waiting to be saved, if any. It must not be older
+  ///   than the log.
   /// - Returns: Whether to call this again without waiting for the next check.
   package mutating func rewriteNext(hardState: HardState?) throws(LogError) -> Bool {
     try attempt { keeper in
@@ -169,20 +173,21 @@ package struct LogFileKeeper<Files: FileSystem> {
   /// Replaces the snapshots and the log by the node's state in memory.
   /// - Parameter state: Appends the state that `snapshot` describes.
   /// - Parameter entries: All entries after `snapshot`, or nil to keep intact segments.
-  /// - Returns: Whether that was needed, and has succeeded. Call `rewriteNext` then.
+  /// - Returns: Whether a replacement was needed and succeeded. If so, call `rewriteNext`.
   package mutating func replaceLog(
     by snapshot: SnapshotDescriptor?, _ entries: [Entry]?,
     state: (inout SnapshotWriter<Files>) throws(LogError) -> Void
   ) throws(LogError) -> Bool {
     let base = snapshot?.position ?? .origin
     guard needsState else { return false }
-    // A snapshot beside the old segments must not be ahead of them.
+    // The existing segments can stay only if they reach the new snapshot's index.
     let keepsSegments = !needsEntries && snapshot != nil && base.index <= log.durable.index
     guard entries != nil || keepsSegments else { return false }
     return try attempt { keeper in
       try keeper.prepareDirectory()
       let (log, files) = (keeper.log, keeper.files)
-      // Without its hard state, a node that crashes before the end disowns its acknowledgments.
+      // Delete the hard state first. After a crash midway, the disk then gets a new incarnation,
+      // which invalidates its earlier acknowledgments.
       if entries != nil { try WriteAheadLog.forgetPromises(files) }
       let path = SnapshotFileFormat.path(base)
       var kept: [SnapshotFile] = []
@@ -195,7 +200,8 @@ package struct LogFileKeeper<Files: FileSystem> {
         try files.syncDirectory(OnDiskFormat.snapshotDirectory)
         kept = [SnapshotFile(descriptor: snapshot, path: path, size: size)]
       }
-      // A start would take the log for incomplete beside a newer snapshot that it cannot read.
+      // Remove the other snapshots. Startup would consider the log incomplete if it found a newer
+      // snapshot that it cannot read.
       for old in log.snapshots where old.path != path { try files.removeIfExists(old.path) }
       try files.syncDirectory(OnDiskFormat.snapshotDirectory)
       (log.snapshots, keeper.openFiles[path]) = (kept, nil)
@@ -213,7 +219,8 @@ package struct LogFileKeeper<Files: FileSystem> {
 
   private static var temporary: String { OnDiskFormat.snapshotDirectory + "/rewrite.partial" }
 
-  /// Checks again, so that nothing is written to a directory that has changed hands meanwhile.
+  /// Recreates the directories. Checks for losses first, so that nothing is written to a directory
+  /// that now belongs to another node or volume.
   private mutating func prepareDirectory() throws {
     try findLosses()
     try directory?.restore()
@@ -223,7 +230,8 @@ package struct LogFileKeeper<Files: FileSystem> {
     try removeObsoleteSegments()
   }
 
-  /// A start reads obsolete segments too, and fails at a gap among them or at a truncated one.
+  /// Removes segments that the log has dropped. Startup reads them too, and would fail if one of
+  /// them is missing or truncated.
   private func removeObsoleteSegments() throws {
     let live = log.segments.map(\.sequence)
     let all = try files.list(OnDiskFormat.logDirectory).compactMap(OnDiskFormat.segmentSequence)
@@ -270,7 +278,7 @@ package struct LogFileKeeper<Files: FileSystem> {
     if path == log.segments.last?.path { log.file = file }
   }
 
-  /// Unreadable sectors become zeros, and so corruption that the usual repairs find.
+  /// Copies a file. Unreadable sectors become zeros, which the usual repairs detect as corruption.
   private static func copy(
     _ source: Files.File, to target: Files.File, count: Int, _ path: String
   ) throws(FileSystemError) {
@@ -287,8 +295,9 @@ package struct LogFileKeeper<Files: FileSystem> {
     }
   }
 
-  /// Runs `body`, and returns whether it succeeded. Stopping at a failure would discard what may be
-  /// the last copy of the data, and each attempt writes new files, so it can be repeated safely.
+  /// Runs `body`, and returns whether it succeeded. Most errors are only recorded, because stopping
+  /// the node would discard what may be the last copy of the data. Retrying is safe, because each
+  /// attempt writes new files.
   @discardableResult
   private mutating func attempt(
     _ body: (inout Self) throws -> Void

@@ -125,8 +125,8 @@ public struct LogInspection<Files: FileSystem> {
     case end(SegmentScanner<Files>.Tail)
   }
 
-  /// Reads apparent damage again until the finding repeats. If the node runs, the parts of one scan
-  /// may be of different ages.
+  /// Reads the next record, and rereads apparent corruption until the same result occurs twice. A
+  /// running node may write to the segment between two reads of one scan.
   private func step(_ scanner: inout SegmentScanner<Files>) throws(LogError) -> Step {
     let start = (scanner.position, scanner.chain)
     var findings: [Step] = []

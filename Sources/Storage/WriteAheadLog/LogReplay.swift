@@ -21,9 +21,10 @@ struct LogReplay: Equatable {
   private(set) var base: LogPosition
   private(set) var slots: [LogSlot]
 
-  /// For each of the first slots, the weight of a command that was emptied, or zero.
+  /// Parallel to a prefix of `slots`: the `Entry.weight` of each command whose payload was dropped
+  /// to save memory, or zero if it was kept.
   private(set) var unloadedWeights: [UInt32] = []
-  /// The weight of the slots after those.
+  /// The total `Entry.weight` of the slots that `unloadedWeights` does not cover.
   private var loadedWeight = 0
   private var lastSkipped: LogIndex
 
@@ -74,7 +75,8 @@ struct LogReplay: Equatable {
     return true
   }
 
-  /// Empties the oldest commands until the limit is met. The last entry always stays.
+  /// Drops the payloads of the oldest commands until the limit is met. The last entry keeps its
+  /// own.
   mutating func unload(to limit: LogLoadLimit) {
     while loadedWeight > limit.bytes, unloadedWeights.count < slots.count - 1 {
       unloadedWeights.append(0)

@@ -7,8 +7,8 @@ struct LogSegment {
   /// The highest index in any record of the segment. The segment is obsolete once the log is
   /// compacted through this index.
   var highestIndex: LogIndex
-  /// Synced records that the file must still have: the last one at the previous check of the files,
-  /// the first one after it, and the last one.
+  /// Up to three synced records, with which `LogFileKeeper` detects that an older copy replaced the
+  /// file: the last one at its previous check, the first one since, and the newest.
   var landmarks: [RecordHeader] = []
   var path: String { OnDiskFormat.segmentPath(sequence) }
 

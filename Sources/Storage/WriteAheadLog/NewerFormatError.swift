@@ -21,8 +21,8 @@ package struct NewerFormatError: Error, Equatable, Sendable, CustomStringConvert
     self.init(feature: "feature \(level)")
   }
 
-  /// - Parameter error: the failure to decode entries whose checksum was valid. Whatever it is, no
-  ///   disk has caused it.
+  /// - Parameter error: the failure to decode entries whose checksum was valid. That rules out disk
+  ///   corruption.
   package init(_ error: BinaryDecodingError) {
     if case .unknown(let field, let value) = error {
       self.init(feature: "\(field) \(value)")

@@ -15,13 +15,14 @@ public struct Recovery: Equatable, Sendable {
   public let slots: [LogSlot]
   /// Repairs and warnings from recovery, in order, to be shown to the operator.
   public let notes: [LogRecoveryDiagnostic]
-  /// Nothing on the disk proves that the entries from this index on were synced, so their faulty
-  /// slots may be a torn write rather than corruption. They are the last batch of appends, unless
-  /// an idle second or a clean stop followed it.
+  /// The first index that is not proven to have been synced. Corrupt entries from here on may be a
+  /// torn write. This is the start of the last batch of appends, unless an idle second or a clean
+  /// stop followed that batch.
   package var possiblyTornFrom: LogIndex?
   /// The recorded end of the synced log, if the disk has since lost entries up to there.
   package var lostEnd: LogPosition?
-  /// For each of the first slots, the weight of a command that `LogLoadLimit` left empty, or zero.
+  /// Parallel to a prefix of `slots`: the `Entry.weight` of each command whose payload was not
+  /// loaded because of `LogLoadLimit`, or zero if it was loaded.
   package var unloadedWeights: [UInt32] = []
 
   /// The snapshot to restore the state machine from. Nil if the log is replayed from entry 1, or if

@@ -17,7 +17,8 @@ struct SegmentReader<Files: FileSystem> {
   /// The latest read, and its offset.
   private var chunk: (bytes: [UInt8], offset: Int) = ([], 0)
 
-  /// A small segment has small reads, so that the simulator's segments are read in parts too.
+  /// The bytes per read. It shrinks with the segment, so that the simulator's small segments also
+  /// take several reads.
   private var chunkSize: Int {
     min(Limits.segmentRead, OnDiskFormat.sectorBoundary(from: header.size / 8))
   }

@@ -56,8 +56,8 @@ struct SegmentScanner<Files: FileSystem> {
     return scanned
   }
 
-  /// The records since the last sync that the segment proves, exactly as they were scanned. They
-  /// end at `position`.
+  /// The bytes of the records that no later header proves to be synced, exactly as they were
+  /// scanned. They end at `position`.
   mutating func lastBatch() throws(LogError) -> Bytes {
     precondition(keepsLastBatch, "SegmentScanner: the last batch was not kept")
     return batchStart == position ? [] : try reader.bytes(batchStart..<position)
@@ -136,7 +136,7 @@ struct SegmentScanner<Files: FileSystem> {
     return nil
   }
 
-  /// - Parameter isSearching: Whether the bytes before `offset` are unlikely to be needed.
+  /// - Parameter isSearching: If true, reads ahead without buffering the bytes before `offset`.
   private mutating func decode(
     _ magic: RecordHeader.MagicNumber, at offset: Int, isSearching: Bool = false
   ) throws(LogError) -> RecordHeader? {

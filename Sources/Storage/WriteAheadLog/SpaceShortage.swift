@@ -34,6 +34,6 @@ public enum SpaceShortage: Hashable, Sendable, CaseIterable, CustomStringConvert
     }
   }
 
-  /// Follows a sentence that calls the disk full. Empty if that says it all.
+  /// A suffix for a "disk is full" message, with the cause and remedy. Empty for `.bytes`.
   package var explanation: String { self == .bytes ? "" : " (\(self): \(remedy))" }
 }

@@ -11,8 +11,9 @@ struct SpareSegmentPool<Files: FileSystem> {
   private(set) var hasReserve: Bool
   /// False from the reserve file's creation until a job is ordered to fill it.
   private var isReserveFilled = true
-  /// Set during a shortage that the free bytes do not show. The reserve file would take back the
-  /// inode or the quota that a snapshot needs, so it waits for a new spare or a compaction.
+  /// Set during a shortage of something other than bytes, such as inodes or quota. The reserve file
+  /// would use up what a snapshot needs, so it is not recreated until a spare has been created or
+  /// an obsolete file cleaned up.
   private var isReserveDeferred = false
   private var nextNumber: UInt64
   /// Obsolete files, oldest first. Each is durably removed before the next, so that a crash never
@@ -73,9 +74,10 @@ struct SpareSegmentPool<Files: FileSystem> {
     spares.removeLast(max(0, spares.count - 1))
   }
 
-  /// Stops counting on files that something else has deleted or truncated. None of them held data.
-  /// - Returns: Whether a start would fail at the obsolete segments, of which only the first may
-  ///   be missing.
+  /// Forgets spare, reserve and obsolete files that another process has deleted or truncated. None
+  /// of them held needed data.
+  /// - Returns: Whether the obsolete segments would make startup fail, because one is truncated or
+  ///   one other than the oldest is missing.
   @discardableResult
   mutating func forgetMissingFiles() -> Bool {
     let files = files
@@ -138,8 +140,8 @@ struct SpareSegmentPool<Files: FileSystem> {
     isReserveDeferred = false
   }
 
-  /// Creates a spare on the log's thread, and therefore without zeros and without a sync. The file
-  /// keeps a name that a start removes, until `SegmentHeader.install` has synced it.
+  /// Creates a spare without zero-filling or syncing it, because this runs on the log's thread. It
+  /// has a `.partial` name, which startup removes, until `SegmentHeader.install` has synced it.
   private mutating func createSpare(_ size: Int) throws(LogError) {
     let spare = SpareSegment(number: nextNumber, size: size, isZeroed: false)
     do throws(FileSystemError) {
@@ -194,7 +196,8 @@ struct SpareSegmentPool<Files: FileSystem> {
   // other way to free space.
   private mutating func releaseReserve() {
     try? files.removeIfExists(OnDiskFormat.reserveFile)
-    // The blocks are free only once the removal is durable. A retry has written none.
+    // The blocks are free only once the removal is durable. An unfilled reserve file has no written
+    // blocks, so it needs no sync.
     if isReserveFilled { try? files.syncDirectory("") }
     hasReserve = false
   }

@@ -2,13 +2,13 @@ internal import BinaryCodec
 package import RaftTypes
 
 /// Records where the synced log ended when it was last idle, or at a clean stop. The log itself
-/// cannot show that its last batch was synced, or that there was one.
+/// cannot prove that its last batch was synced, or that this batch ever existed.
 ///
-/// Unlike `CleanShutdownRecord`, this stays true whatever happens to later processes, until the log
+/// Unlike `CleanShutdownRecord`, the record stays valid across restarts and crashes, until the log
 /// is overwritten at or before that position.
 ///
 /// The file is overwritten in place, which needs no space, no inode and only one sync. A crash can
-/// leave it unreadable. That is safe: the batch that prompted the write vouches for those before.
+/// leave it unreadable. That is safe: the last batch's headers prove that earlier ones were synced.
 package struct SyncedEndFile: Sendable {
   private static let file = ChecksummedFile(
     name: OnDiskFormat.syncedEndFile, maxFileSize: OnDiskFormat.sectorSize)
@@ -41,7 +41,8 @@ package struct SyncedEndFile: Sendable {
     }
   }
 
-  /// May run on any thread. It changes nothing, so it cannot undo a removal by the log's thread.
+  /// Syncs the file. Safe on any thread: it never creates the file, so it cannot undo a removal by
+  /// the log's thread.
   /// - Parameter withName: true to sync the directory even if the file existed.
   package func sync(on files: some FileSystem, withName: Bool = false) throws(LogError) {
     do throws(FileSystemError) {

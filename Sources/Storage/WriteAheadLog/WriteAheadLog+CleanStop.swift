@@ -2,17 +2,19 @@ internal import Determinism
 internal import RaftTypes
 
 extension WriteAheadLog {
-  /// Records that the whole log is synced, so that no later start takes damage to its end for a
-  /// torn write. Does nothing if the log is not whole, or its end is recorded already.
+  /// Records that the whole log is synced, so that startup does not mistake corruption at its end
+  /// for a torn write. Does nothing if the log has failed, has unsynced or possibly torn entries,
+  /// or its end is already recorded.
   /// - Returns: the written file. Sync it on another thread, so that no append waits for that.
   package func writeSyncedEnd() throws(LogError) -> SyncedEndFile? {
     guard isWhole, durable > syncedEnd else { return nil }
-    // Even a failed write may reach the disk, and must then be removed before an overwrite.
+    // Set this first: even a failed write may reach the disk, and `forgetSyncedEnd` must then
+    // remove it.
     syncedEnd = durable
     return try SyncedEndFile.write(durable, to: files)
   }
 
-  /// Writes the record again if something has deleted it, or it could not be created.
+  /// Rewrites `SyncedEndFile` if it was deleted or could not be created.
   package func restoreSyncedEnd() throws(LogError) -> SyncedEndFile? {
     guard syncedEnd > .origin, (try? files.exists(OnDiskFormat.syncedEndFile)) == false else {
       return nil
@@ -51,8 +53,8 @@ extension WriteAheadLog {
     }
   }
 
-  /// Durably removes the record before entries that it covers are overwritten. A log that has lost
-  /// its end keeps the record until it has caught up.
+  /// Durably removes `SyncedEndFile` before entries that it covers are overwritten. A log that has
+  /// lost synced entries keeps the file until it has caught up.
   func forgetSyncedEnd(overwritingFrom index: LogIndex) throws(LogError) {
     guard index <= syncedEnd.index, durable >= syncedEnd else { return }
     try poisonOnFailure { () throws(FileSystemError) in

@@ -219,7 +219,8 @@ extension WriteAheadLog {
       let partials = names.filter { $0.hasSuffix(".partial") }.map { "wal/" + $0 }
       for path in partials + snapshotDirectory.unfinished {
         try files.removeIfExists(path)
-        // An unused spare without zeros has such a name even after a clean stop.
+        // Do not report spares: one that is not zero-filled has a `.partial` name even after a
+        // clean stop.
         if !path.hasPrefix("wal/spare-") { notes.append(.unfinishedRemoved(path: path)) }
       }
       for path in snapshotDirectory.obsolete { try files.removeIfExists(path) }

@@ -29,7 +29,8 @@ public final class WriteAheadLog<Files: FileSystem> {
   var poison: FileSystemError?
   /// The position in `SyncedEndFile`, or the origin if there is none.
   var syncedEnd = LogPosition.origin
-  /// Faulty slots from this index on may be a write that a crash before this start interrupted.
+  /// Corrupt entries from this index on may be a torn write from a crash before this process
+  /// started.
   var possiblyTornFrom: LogIndex
 
   /// The position of the last entry, durable or not.

@@ -20,7 +20,7 @@ package struct HostCheck: Hashable, Sendable {
   /// The evidence. It completes a sentence that starts with the host's name.
   package var message: String
 
-  /// The least free space that is no finding.
+  /// The free disk space, in bytes, below which a check reports a problem.
   package static let diskReserve = Limits.diskReserve
   /// The name of the check that connects to a member's peer port.
   package static let peerPort = "peer_port"

@@ -5,7 +5,7 @@ package enum StatusPhrase {
   package static let superseded = "is superseded by recovery"
   package static let corruptLog = "has a corrupt log"
   package static let copy = "is a restored copy, and has disabled:"
-  /// The condition of a copy that has only keys, which is no problem.
+  /// The message of a restored copy that has nothing to disable. It is not reported as a problem.
   package static let idleCopy = "\(copy) nothing so far"
 
   /// Removes the prefix or user that 0.4.0 names in `quota_reached` and `budget_exhausted`, because

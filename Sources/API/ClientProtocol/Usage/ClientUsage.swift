@@ -14,7 +14,7 @@ public struct ClientUsage: Hashable, Sendable {
   }
 
   public let id: ID
-  /// Since the node started, or since it last forgot its idle clients.
+  /// The number of requests since the node started, or since it dropped this client as idle.
   public var requests: UInt64 = 0
   /// Requests that a limit, a quota or a failed authentication has rejected.
   public var rejections: UInt64 = 0
@@ -41,8 +41,8 @@ public struct ClientUsage: Hashable, Sendable {
     ]
   }
 
-  /// Those who are being rejected come first, because the limits reject the heaviest users. Among
-  /// the others, a request counts as much as a kilobyte of memory.
+  /// Orders clients by load, heaviest first. Recent rejections count most, because the limits
+  /// reject the heaviest users. Otherwise a request weighs as much as a kilobyte of memory.
   package static func isLarger(_ a: Self, _ b: Self) -> Bool {
     func load(_ usage: Self) -> UInt64 {
       usage.recentRequests + usage.watches + usage.streams + 16 * usage.connections

@@ -14,7 +14,7 @@ public struct Quota: Hashable, Sendable {
     (self.prefix, self.size, self.keys, self.warnsOnly) = (prefix, size, keys, warnsOnly)
   }
 
-  /// A command with such a quota removes the one on its prefix.
+  /// Whether the quota has no limits. Setting such a quota removes the prefix's existing one.
   package var isUnlimited: Bool { size == nil && keys == nil }
 
   package func write(to writer: inout ByteWriter) {

@@ -21,7 +21,8 @@ final class LeaseRenewalGroup {
   }
 
   private let context: RequestContext
-  /// Keyed by arrival, because a retried request shares its lease with the original.
+  /// The leases to renew, keyed by a serial number, because two waiters can share a lease: a
+  /// request and its retry.
   private var leases = ChunkedMap<Int, LeaseID>()
   private var lastMember = 0
 
@@ -61,7 +62,7 @@ final class LeaseRenewalGroup {
   /// An expired lease needs no handling here: its waiter sees the deletion of its key.
   private func renew(_ batch: ArraySlice<LeaseID>) {
     context.write(.lease(.renew(Array(batch)))) { [self] result in
-      // One lease with a key that the caller may not write must not let the others expire.
+      // One forbidden lease fails the whole batch, so split the batch to renew the others.
       guard case .failure(let error) = result, error.code == .permissionDenied, batch.count > 1
       else { return }
       renew(batch.prefix(batch.count / 2))

@@ -19,7 +19,8 @@ package struct LockAcquisition: Sendable {
   /// The next action in acquiring a lock.
   package enum NextAction: Hashable, Sendable {
     case submit(ClientRequest)
-    /// The queue is long. Look the client's entry up in a copy that includes its last write.
+    /// The queue is too long to read directly. Find the client's entry in the shared
+    /// `LockQueueMonitor`, once that has seen the entry's last write.
     case locate(KeyValue)
     /// Wait until the client's entry may hold the lock, or is deleted after the given revision.
     /// Keep its lease alive meanwhile.
@@ -46,7 +47,8 @@ package struct LockAcquisition: Sendable {
   let queue: LockQueue
   /// How many keys of the queue one call reads, or nil for a whole page.
   package var readLimit: UInt32? = Limits.shortQueueKeys
-  /// Whether a redirect supplied the lease, which every repetition of that request then shares.
+  /// Whether the request follows a drain's redirect, whose URL names the lease. Every retry of the
+  /// request then uses that same lease.
   package var isResumed = false
   private let value: Bytes?
   private let slots: Int
@@ -106,8 +108,8 @@ package struct LockAcquisition: Sendable {
     }
   }
 
-  /// Returns the step after `locate`. The copy may be older than the read that found the client's
-  /// key: new keys join at the end, so a holder remains one for as long as its key exists.
+  /// Returns the step after `locate`. `index` may be older than the read that found the client's
+  /// key. That is safe: new keys join at the end, so a holder stays one while its key exists.
   mutating func handle(_ index: LockQueueIndex) -> NextAction {
     guard hasPosition || !index.isTooLong else { return .failed(.queueTooLong) }
     do throws(ClientError) { return try evaluate(index) } catch { return .failed(error) }
@@ -162,7 +164,8 @@ package struct LockAcquisition: Sendable {
     // Without a known write, the key may be that of an earlier request or a retry with the same
     // lease, which may be holding the lock.
     guard let writeRevision else { return nil }
-    // The last write proves nothing after a resend: an abandoned attempt can be the later writer.
+    // With an idempotency key, also require that the key was written only once: an abandoned
+    // attempt may have written it after the retry that now holds the lock.
     let soleWriter: [Comparison.Target] = hasIdempotencyKey ? [.version(1)] : []
     return deletion(of: lease, if: [.modRevision(writeRevision)] + soleWriter)
   }

@@ -20,7 +20,7 @@ struct LockQueueIndex {
     static func < (a: Key, b: Key) -> Bool { a.bytes.lexicographicallyPrecedes(b.bytes) }
   }
 
-  /// What the queue means for one of its entries.
+  /// One entry's place in the queue, and whether it holds the lock.
   struct Position {
     let entry: KeyValue
     let isHolder: Bool

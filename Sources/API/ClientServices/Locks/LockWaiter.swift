@@ -203,9 +203,9 @@ package final class LockWaiter {
     completion(result.mapError(acquisition.reported))
   }
 
-  /// Ends the request for a drain, and keeps the client's position for the request that resumes it.
-  /// That request rewrites the key. If none does, the key is deleted, or ends with its lease if the
-  /// request had been resent.
+  /// Ends the request because its connection is being drained, but leaves its key in the queue for
+  /// `handoverGrace`. A client that resumes in time rewrites the key and keeps its position.
+  /// Otherwise the key is deleted or, if the request had been resent, expires with its lease.
   private func suspend() {
     guard let withdrawal = acquisition.withdrawalUnlessResumed,
       acquisition.isRepeatable || request.interruption == .redirect

@@ -25,10 +25,11 @@ extension RequestContext {
 
   /// Submits a membership change for a client that may be connected to the virtual IP.
   ///
-  /// A change that waited for a leadership transfer would hold up the transfer's drain, and then
-  /// lose its response. So the replica returns such a change, and the transfer is requested here.
-  /// If that interrupts the request, the membership is unchanged, and the client can repeat the
-  /// request at the successor. A failed transfer is repeated until the deadline.
+  /// Removing the leader needs a leadership transfer, which drains the VIP's connections. A change
+  /// that waited for it would delay that drain and then lose its response. So the replica rejects
+  /// the change with `transferRequired`, and this method requests the transfer. If the drain
+  /// interrupts the request, the membership is unchanged, and the client can repeat it at the new
+  /// leader. A failed transfer is retried until the deadline.
   package func changeMembershipAtVIP(
     _ change: MembershipChange, _ completion: @escaping Completion<ClientReply.Body>
   ) {

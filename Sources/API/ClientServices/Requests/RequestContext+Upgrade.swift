@@ -8,7 +8,7 @@ extension RequestContext {
     to level: FeatureLevel?, _ completion: @escaping Completion<ClientReply.Body>
   ) {
     fetchCurrentStatus(completion) { status throws(ClientError) in
-      // Only a leader of 0.4.0 leaves its cluster below the live level, and it knows no higher one.
+      // A cluster below `oldestLive` has a 0.4.0 leader, which supports no level above that.
       let isLive = status.level >= .oldestLive
       if isLive, status.level < .durationUnits { try Self.requireNoObstacle(in: status) }
       self.submitStep(.raiseLevel(to: isLive ? level : .oldestLive), completion) {

@@ -125,7 +125,8 @@ final class ActiveRPC: RPCResponseSink {
     }
   }
 
-  /// Some clients open a stream for each renewal, and never repeat one that fails.
+  /// Whether this is a new `LeaseKeepAlive` stream whose first renewal has not been handled. A
+  /// drain waits for it, because some clients open a stream per renewal and never retry one.
   var awaitsFirstRenewal: Bool {
     (!hasMessage || handler == nil) && method.path.hasSuffix("/LeaseKeepAlive")
       && .now() - startTime < Limits.firstRenewal

@@ -32,7 +32,7 @@ struct RPCMethod: Sendable {
     return method
   }
 
-  /// Whether the method may use the reserve of a budget that its own user has exhausted.
+  /// Whether a call may use a budget's reserve even if its user is over its fair share.
   var isUrgent: Bool { access == .root || (kind != .unary && path.hasSuffix("/LeaseKeepAlive")) }
 
   var isUnary: Bool { kind == .unary }

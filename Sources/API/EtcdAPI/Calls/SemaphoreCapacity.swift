@@ -39,8 +39,8 @@ final class SemaphoreCapacity: Sendable {
     if hasWaiters { updateWaiters { _ in } }
   }
 
-  /// Takes `weight` from the reserve, if a user who holds `own` may. As below the limit, one job
-  /// may be heavier than all that is allowed.
+  /// Takes `weight` from the reserve, if `FairShare` allows that for a user who holds `own`. A job
+  /// heavier than the user's allowance is admitted only while the reserve is unused.
   func tryTakeReserve(_ weight: Int, own: Int, isUrgent: Bool) -> Bool {
     let allowed = share.reserve(forUserWith: own, isUrgent: isUrgent)
     guard allowed > 0, weight <= share.limit else { return false }

@@ -16,7 +16,7 @@ final class WeightedSemaphore {
     /// Whether the permit is queued in a shared capacity, or its wakeup is in flight.
     fileprivate var awaitsWakeup = false
 
-    /// Charged from the request for the permit until its release.
+    /// The account that is charged for `weight`, both while the permit waits and while it is held.
     fileprivate var account: ClientAccount?
     fileprivate var isFromReserve = false
 

@@ -7,11 +7,12 @@ extension GRPCConnection: DrainableConnection {
   /// The raw value is the payload of the PING whose acknowledgment ends the stage.
   enum DrainStage: UInt64 {
     case serving
-    /// The first GOAWAY is sent. Calls that cross it are still served.
+    /// The first GOAWAY is sent. Calls that the client starts before it sees that are still served.
     case announced
     /// The second GOAWAY has named the last stream.
     case finishingCalls
-    /// All responses are written. A client that is reset before it has read them may drop them.
+    /// All responses are written. A PING confirms that the client has read them, because closing
+    /// earlier could send a TCP reset that discards them.
     case confirming
     case confirmed
   }

@@ -135,7 +135,7 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
       let method = try head.method()
       guard isAdmitted else { throw .tooManyRequests }
       if let denial = client.denial { throw GRPCStatus(.permissionDenied, denial.message) }
-      // The node belongs to no cluster. Clients repeat this error at their next endpoint.
+      // The node belongs to no cluster. This error makes clients retry at their next endpoint.
       if server.node.cluster == nil { throw .interrupted }
       if head.needsLeader, server.node.leader == nil { throw .noLeader }
       stream.begin(
@@ -297,7 +297,7 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
     scheduleFlush()
   }
 
-  /// The frame leaves with the next write, or with `flushGoAway`.
+  /// Buffers a GOAWAY frame, which is sent with the next write or by `flushGoAway`.
   func sendGoAway(lastStream: HTTP2Session.StreamID) {
     // SETTINGS must be the first frame.
     flush()

@@ -70,7 +70,7 @@ struct GRPCRequestHead {
 
   private mutating func setToken(_ value: UnsafeRawBufferPointer) {
     hasToken = true
-    // A proxy sends many users' tokens on one connection, so the time must not reveal a prefix.
+    // Compare in constant time, because a proxy sends many users' tokens on one connection.
     if let lastToken, value.equalsInConstantTime(lastToken.text) { return }
     let text = Array(value)
     if value.hasPrefix("Basic ") {

@@ -214,7 +214,7 @@ final class GRPCStream: RPCResponseSink {
   func end(_ status: GRPCStatus) {
     guard !isFinished else { return }
     close()
-    // gRPC libraries repeat a refused call, though only once.
+    // Use REFUSED_STREAM, which gRPC libraries retry once. etcd's Go client retries on the status.
     if status.code == .unavailable, status == .interrupted, !isClientV3, !hasResponded {
       return connection.reset(id, .refusedStream)
     }

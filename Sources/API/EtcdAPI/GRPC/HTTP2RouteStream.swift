@@ -16,7 +16,7 @@ final class HTTP2RouteStream: HTTP2ResponseSink {
   }
 
   func send(_ bytes: [UInt8], isLast: Bool, onSent: @escaping () -> Void) {
-    // An empty DATA frame that does not end the stream counts as abuse.
+    // Skip an empty DATA frame that does not end the stream: peers treat those as a flood attack.
     guard isLast || !bytes.isEmpty else {
       return connection.server.chunkScheduler.add {
         onSent()

@@ -61,7 +61,7 @@ final class ResponseQueue {
     return chunk.count
   }
 
-  /// - Parameter callbacks: Receives those of the messages that the chunk completes.
+  /// - Parameter callbacks: Collects the `onSent` callbacks of the messages that end in this chunk.
   private func nextChunk(_ callbacks: inout [() -> Void]) -> Bytes {
     // Leave headroom in the chunk buffer, because the encoder may exceed `limit` by one key-value
     // pair. Overflowing the buffer would double its capacity, which is always a power of two.
@@ -74,7 +74,8 @@ final class ResponseQueue {
       if isComplete { completeMessage() }
       return slice
     }
-    // Such a message is sent in slices of its own buffer, after a chunk that ends with its prefix.
+    // A large, fully encoded message is not copied into chunks. One chunk ends with its length
+    // prefix, and slices of the message's own buffer follow.
     func isSliced(_ message: ProtobufWriter) -> Bool {
       message.splices.isEmpty && message.size > limit
     }

@@ -34,7 +34,7 @@ package final class JSONGatewayCall {
   private var responsePermit: WeightedSemaphore.Permit?
   /// The large message that is being converted to JSON, a chunk at a time.
   private var large: (transcoder: ProtobufJSONTranscoder, onSent: (() -> Void)?)?
-  /// Output that waits for `large`.
+  /// Sends and the end of the call, postponed until the `large` message has been converted.
   private var deferred = CircularBuffer<() -> Void>()
 
   init(_ method: RPCMethod, on server: EtcdServer) {

@@ -12,12 +12,12 @@ struct ProtobufJSONTranscoder {
     var openArrayField: Int?
   }
 
-  /// A tag and a length or a number.
+  /// The maximum size of a field's header: two varints, the tag and then a length or value.
   private static let fieldHeaderBytes = 20
 
   private let isLine: Bool
   private var encoder: ChunkedProtobufEncoder?
-  /// Encoded bytes that are not converted yet, and the number that are.
+  /// The protobuf bytes that await conversion. `position` counts those already converted.
   private var input: Bytes = []
   private var position = 0
   /// Outermost first.

@@ -37,8 +37,8 @@ extension ProtobufMessageSchema {
 }
 
 extension ProtobufMessageSchema.Field {
-  /// Requests have three kinds of lists: a transaction's, peer URLs and watch filters. Filters are
-  /// decoded into flags, so their number needs no limit.
+  /// The error for a list that is too long: a transaction's operations, or peer URLs. Nil for watch
+  /// filters, which are decoded into flags and so need no limit.
   fileprivate var tooManyElements: GRPCStatus? {
     switch kind {
     case .message: .tooManySteps

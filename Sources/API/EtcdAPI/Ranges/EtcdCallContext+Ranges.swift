@@ -17,7 +17,8 @@ extension EtcdCallContext {
     }
   }
 
-  /// The second step of a range read.
+  /// Reads a range from a local store view. An earlier read through the replica must have ensured
+  /// the requested consistency.
   func readFromView(_ range: RangeRequest, keys: KeyRange, _ completion: @escaping RangeCompletion)
   {
     let job = RangeReadJob(request: range)

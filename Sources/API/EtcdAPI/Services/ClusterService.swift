@@ -51,7 +51,7 @@ enum ClusterService {
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
     let id = try node(message)
-    // Fetch first, so that a completed change cannot be reported as a failure.
+    // Fetch the summary before promoting, so that a failed fetch cannot hide a completed change.
     context.fetch(context.node.fetchSummary) { promoteMember(id, $0, context, completion) }
   }
 

@@ -25,7 +25,8 @@ enum HealthService {
     func fetchState(_ context: EtcdCallContext, _ completion: @escaping (ServingStatus) -> Void) {
       guard service.isEmpty || context.server.statistics.contains(where: { $0.service == service })
       else { return completion(.unknownService) }
-      // The fetch shows that the replica thread is running, and so that the leader is current.
+      // A completed fetch proves that the replica thread is running, so `node.leader` is up to
+      // date.
       context.node.fetchSummary { result in
         guard !context.request.isEnded else { return }
         guard case .success = result, context.node.leader != nil,

@@ -3,8 +3,8 @@ internal import ClientProtocol
 
 /// Implements etcd's `etcdserverpb.KV` service.
 enum KeyValueService {
-  /// A short range arrives with the replica's reply. Any other is then read from a view, so that
-  /// its values are not copied before the client can take them.
+  /// Handles `Range`. A short result arrives with the replica's reply. A longer one is then read
+  /// from a store view, so that its values are not copied before the client can receive them.
   static func range(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {

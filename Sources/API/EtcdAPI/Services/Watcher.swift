@@ -18,7 +18,8 @@ final class Watcher {
   /// Whether the client has received some fragments of a revision, but not the last.
   private var isMidRevision = false
   private var isClosed = false
-  /// Whether the next progress report may be a periodic one that predates the client's request.
+  /// Whether the next progress report may be a periodic one from before the client's progress
+  /// request, and so cannot serve as its response.
   private var isReportStale = false
   /// All events up to this revision have been sent.
   private(set) var completeRevision = Revision(0)
@@ -90,7 +91,8 @@ final class Watcher {
   private func report(_ revision: Revision, _ template: WatchResponse, on stream: WatchStream) {
     completeRevision = revision
     if stream.isAwaitingProgress(id) {
-      // The client would resume after a reported revision, even one before the watch's start.
+      // Request a newer report if this one may predate the request or is before the watch's start
+      // revision, because the client would resume from it.
       if isReportStale || Int64(clamping: revision.next.number) < request.start {
         isReportStale = false
         subscription.requestProgress()
@@ -155,7 +157,7 @@ final class Watcher {
   /// not enough is available. All of them are then dropped, and are read again from history once
   /// memory is free.
   private func reserveMemory(for revisions: [RevisionEvents], on stream: WatchStream) -> Bool {
-    // Fragments cannot be taken back, so the first one reserves enough for each later page.
+    // A revision cannot pause once a fragment is sent, so its first page reserves for later ones.
     guard !isMidRevision, let first = revisions.first else { return true }
     var bytes = revisions.reduce(partialBytes) { $0 + $1.size }
     if first.isPart, request.allowsFragments { bytes = max(bytes, Limits.eventPageBytes) }
@@ -166,7 +168,8 @@ final class Watcher {
     guard reservation == nil else { return true }
     subscription.cancel()
     (query.from, partialRevision, partialBytes) = (first.revision, [], 0)
-    // The size of the whole revision is unknown. Doubling keeps the repeated reads linear in it.
+    // The revision's full size is unknown. Doubling the reservation keeps the total rereading
+    // linear.
     if first.isPart, !request.allowsFragments { bytes *= 2 }
     let next = WatchMemoryBudget.Reservation(bytes: max(bytes, Limits.eventPageBytes))
     reservation = next
@@ -187,8 +190,9 @@ final class Watcher {
     guard reserveMemory(for: page, on: stream) else { return }
     var response = template
     response.revisions = page
-    // Complete revisions go ahead of an incomplete one. Otherwise a history of transactions, whose
-    // pages rarely end between two revisions, would become a single response.
+    // Send the complete revisions now, and hold back a partial last one. Pages of large
+    // transactions rarely end on a revision boundary, so they would otherwise merge into one huge
+    // response.
     let rest = page.count > 1 && page.last?.isPart == true ? response.revisions.popLast() : nil
     guard let last = response.revisions.last else { return pull() }
     if last.isPart, !request.allowsFragments {

@@ -38,7 +38,7 @@ extension GRPCStatus {
   /// with exactly this message (`isSafeRetryMutableRPC`).
   static let interrupted = GRPCStatus(.unavailable, "there is no connection available")
   static let timedOut = etcd(.unavailable, "request timed out")
-  /// Not `unavailable`, which etcd's Go client repeats: each attempt costs an election.
+  /// Avoids the code `unavailable`, which etcd's Go client retries: each retry costs an election.
   static let transferTimedOut = etcd(.unknown, "request timed out, leader transfer took too long")
   static let connectionLost = etcd(
     .unavailable, "request timed out, possibly due to connection lost")

@@ -42,7 +42,8 @@ struct ProtobufReader {
   }
 
   /// Describes the first field of `input`, whose payload need not be there yet.
-  /// - Returns: Its number, its size up to a length-delimited payload, and the size of that.
+  /// - Returns: The field number, the bytes before any length-delimited payload, and the payload's
+  ///   size (0 for a varint field).
   static func header(of input: Bytes) throws(GRPCStatus) -> (
     number: Int, bytes: Int, payloadBytes: Int
   ) {

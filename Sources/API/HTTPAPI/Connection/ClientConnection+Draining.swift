@@ -11,7 +11,7 @@ extension ClientConnection: DrainableConnection {
       if isDelivered { closeSocket() }
       return .finished
     }
-    // The next pass releases the socket, which would otherwise be done while clients are paused.
+    // Close now, so that the socket is released before the drain's second phase pauses clients.
     if isLongIdle { closeIfIdle() }
     return .waitingForClient
   }
@@ -62,8 +62,8 @@ extension ClientConnection: DrainableConnection {
 
   private var isLongIdle: Bool { server.tick - stateStartTick >= server.limits.longIdleTicks }
 
-  /// Whether the client's TCP has the final response. Nothing can be retransmitted once the
-  /// virtual IP is gone, and closing over unread input would send a reset.
+  /// Whether the client has acknowledged the final response and no input is unread. Closing earlier
+  /// is unsafe: nothing is retransmitted once the VIP is gone, and unread input causes a reset.
   private var isDelivered: Bool {
     guard outputState == .closed, channelBufferedBytes == 0 else { return false }
     return TCPSocket(context?.channel).map { $0.isAcknowledged && !$0.hasUnreadInput } ?? true
@@ -77,12 +77,13 @@ extension ClientConnection: DrainableConnection {
     closeWhenSent()
   }
 
-  /// Only at an address that moves does the same URL lead to a node that can serve it.
+  /// Whether a drain may redirect the client to the same URL. That helps only on the virtual IP,
+  /// where the URL then leads to the next holder.
   var mayRedirect: Bool { listener.isStandby && !server.isStopping }
 
   private func interruptStream() {
     guard case .streaming(let stream)? = exchanges.first?.state else { return }
-    // A watch begins before it is ended, because a browser does not reconnect after an error.
+    // End a watch only after its head is sent, because a browser does not reconnect after an error.
     guard !stream.source.interrupt(mayRedirect: mayRedirect), stream.framing != nil else { return }
     endStream(or: .interrupted)
   }

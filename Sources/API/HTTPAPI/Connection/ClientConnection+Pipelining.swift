@@ -3,8 +3,8 @@ internal import NIOCore
 /// Pipelined requests take effect in order (RFC 9112, section 9.3.2, and decision 81). One that may
 /// not overlap with the unfinished ones is held, and the input after it is not decoded.
 extension ClientConnection {
-  /// Whether `request`, the newest, may start now. One after the last response never does (RFC
-  /// 9112, section 9.6).
+  /// Whether the newest request may start now. A request that follows the connection's final
+  /// response never starts (RFC 9112, section 9.6).
   func mayStart(_ request: Request) -> Bool {
     guard exchanges.count > 1, !isClosing else { return !isClosing }
     guard request.route.concurrency == running, exchanges.count <= server.limits.pipelined,
@@ -23,7 +23,7 @@ extension ClientConnection {
     } else {
       guard mayStart(request) else { return }
       heldRequest = nil
-      // The ID is assigned only now, when no write without it is in flight.
+      // Assign the pipeline ID only now, when every earlier write without one has finished.
       if pipeline == nil, request.route.concurrency == .orderedWrite {
         pipeline = UInt64.random(in: .min ... .max)
       }

@@ -47,7 +47,7 @@ extension ClientConnection {
     if size <= server.limits.smallBodyBytes || context == nil { size = 0 }
     guard size != unparsed.amount else { return }
     unparsed.transfer(to: client.account)
-    // Held input may include writes that follow applied ones, so it cannot be rejected.
+    // Reset instead of sending 429: the input may hold pipelined writes that follow applied ones.
     guard size < unparsed.amount || unparsed.admits(size - unparsed.amount) else {
       client.recordRejection(of: "input", for: client.account, reason: "too much is buffered")
       return reset()
@@ -177,7 +177,8 @@ extension ClientConnection {
       exchange.state = .receiving(needsContinue: request.fields.expectsContinue)
       exchanges.append(exchange)
       setInputState(.body(request, ByteBuffer()))
-      // The wait behind a watch is unbounded, so the body must not occupy the shared budget.
+      // Leave the body unread while the request waits: behind a watch, it could hold memory
+      // forever.
       if head.fields.isChunked || head.fields.contentLength ?? 0 > 0, !mayStart(request) {
         heldRequest = (request, nil)
       }

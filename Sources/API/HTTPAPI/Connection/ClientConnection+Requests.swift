@@ -46,8 +46,9 @@ extension ClientConnection {
     return .request(request)
   }
 
-  /// DNS rebinding gains nothing against a certificate or a password. Without them, programs on
-  /// other machines may still use any name.
+  /// Whether to check the Host header, against DNS rebinding. TLS or authentication defeats that
+  /// attack. Without them, only browsers and loopback clients are checked, unless the listener
+  /// always validates.
   private func validatesHostName(_ browser: BrowserHints) -> Bool {
     listener.validatesHost
       || !isEncrypted && !server.services.requiresAuthentication
@@ -111,7 +112,7 @@ extension ClientConnection {
       return nil
     }
     if server.services.requiresAuthentication || request.fields.credential != nil {
-      // Only a known user can leave the reserve.
+      // Above the connection limit, always identify the user: only a known one gets a regular slot.
       return isReserved ? request.actualRole : request.route.access
     }
     // Record the client certificate even though authentication appears to be disabled. While the
@@ -262,7 +263,8 @@ extension HTTPExchange {
 }
 
 extension Request {
-  /// The role that the request needs in the end. The gateway's route leaves the check to its call.
+  /// The role that the request really needs. The etcd gateway's route does not declare it, because
+  /// each gateway call authenticates itself.
   var actualRole: RequiredRole {
     route === EtcdRoutes.gateway && !key.elementsEqual("auth/authenticate".utf8)
       ? .user : route.access

@@ -17,7 +17,8 @@ extension ClientConnection {
 
   var isReserved: Bool { permit.slot != .regular }
   private var hasNoRequest: Bool { exchanges.isEmpty && http2Requests == 0 && !client.isLoggingIn }
-  /// The ticks that the client has had. In a flood, its handshake can be queued for seconds.
+  /// The connection's age in ticks, excluding time in the TLS handshake queue, which can be seconds
+  /// during a connection flood.
   private var age: UInt64 { server.tick - openedTick - queuedTicks - currentQueuedTicks }
 
   /// Whether a reserved connection must close as soon as it has no request.
@@ -34,7 +35,7 @@ extension ClientConnection {
       && TCPSocket(context?.channel)?.hasUnreadInput != true
   }
 
-  /// Whether the connection has had time to log in, and neither has nor is busy doing so.
+  /// Whether the connection is idle and has not logged in, although it has had time to.
   var isIdleAndAnonymous: Bool {
     !client.hasAuthenticated && !isReserved && !isPaused && age >= server.limits.lingerTicks
       && hasNoRequest
@@ -54,7 +55,8 @@ extension ClientConnection {
     let name = request.route.name
     isProbe =
       Self.probeRoutes.contains(name) || (permit.isLocal && Self.statusRoutes.contains(name))
-    // An address has few connections as soon as they have logged in, however many its user has.
+    // Do not admit by address: logged-in connections count against their user, so an address always
+    // seems to have few.
     let isUnknown = server.services.requiresAuthentication && request.caller == nil
     let isLogin = isUnknown && request.route.method == .post && request.actualRole == .anonymous
     return leaveReserve(as: isUnknown || isProbe ? nil : request.account) || isProbe || isLogin

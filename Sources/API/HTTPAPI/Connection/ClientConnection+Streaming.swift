@@ -15,7 +15,8 @@ extension ClientConnection: ResponseChunkReceiver {
   /// Starts streaming the response to the oldest pending request.
   func startStreaming(_ source: any StreamingResponseSource) {
     let index = exchanges.startIndex
-    // The stream may run indefinitely. Small bodies are bounded by the number of connections.
+    // Stop charging a small body, since the stream may never end. The connection limit bounds
+    // these.
     if exchanges[index].buffered.amount <= server.limits.smallBodyBytes {
       exchanges[index].buffered.amount = 0
     }
@@ -36,7 +37,7 @@ extension ClientConnection: ResponseChunkReceiver {
 
   func receive(_ chunk: ResponseChunk) {
     if exchanges.count == 1, case .begin(_, let length, _) = chunk {
-      // When a handover ends a watch, it is too late to announce that the connection closes.
+      // Send `Connection: close` now: it is too late for that when a VIP handover ends a watch.
       let endsInHandover =
         listener.isVirtual && length == nil && streaming?.source.endsOnHalfClose == true
       if endsInHandover || listener.phase != .serving {

@@ -73,7 +73,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var isAuthenticating = false
   /// The newest request, while it waits for earlier ones to finish. `body` is nil if it is unread.
   var heldRequest: (request: Request, body: ByteBuffer?)?
-  /// The kind of all requests that have started and not finished.
+  /// The concurrency class that all of the connection's running requests share.
   var running = Route.Concurrency.exclusive
   /// The `ClientCall.pipeline` of this connection's writes, once the client has pipelined one.
   var pipeline: UInt64?
@@ -83,9 +83,10 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   let openedTick: UInt64
   /// The input that waits for its turn among the TLS handshakes, and the tick when it began to.
   private(set) var queuedTLSInput: (kind: QueuedTLSInput, since: UInt64)?
-  /// The ticks that earlier input has waited there, which are no fault of the client.
+  /// The ticks already spent in the TLS handshake queue. They do not count toward timeouts.
   private(set) var queuedTicks: UInt64 = 0
-  /// Whether the last request was one that the reserve admits.
+  /// Whether the last request was a health probe or a local status request, which are served even
+  /// above the connection limit.
   var isProbe = false
   /// Maintained by `TimeoutSchedule`.
   var nextCheckTick: UInt64?
@@ -148,8 +149,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
 
   var isHandshakeQueued: Bool { queuedTLSInput != nil }
 
-  /// What the present wait adds to `queuedTicks`. The limit keeps a client that sends byte by byte
-  /// from staying for as long as a flood lasts.
+  /// The ticks of the current wait in the handshake queue. The total is capped, so that a client
+  /// that sends byte by byte cannot keep its connection for as long as a flood lasts.
   var currentQueuedTicks: UInt64 {
     guard let since = queuedTLSInput?.since else { return 0 }
     return min(server.tick - since, server.limits.reserveTicks - queuedTicks)

@@ -21,11 +21,11 @@ extension ClientConnection: HTTP2RequestServer {
 final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChunkReceiver {
   private let connection: ClientConnection
   private var server: HTTPServer { connection.server }
-  /// Nil if it is too large.
+  /// The request head, or nil if it exceeded the size limits.
   private let head: RequestHead?
   /// Nil once the stream has closed.
   private var output: (any HTTP2ResponseSink)?
-  /// Its state is `responseReady` once the whole response is decided.
+  /// The request's progress. Its state is `responseReady` once the whole response is decided.
   private var exchange: HTTPExchange
   /// The request, until its body is complete.
   private var request: Request?
@@ -87,8 +87,8 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
       return receivedBytes > 2 * server.limits.bodyBytes
         ? output?.reset(isMalformed: false) ?? () : ()
     }
-    // The client may fill the stream's window anyway, so the body counts against its address during
-    // a password check.
+    // Keep buffering during the password check, because the client may fill the stream's window
+    // anyway. Until the check ends, the body counts against the client's IP address.
     if let role = connection.roleToBuffer(receivedBytes, of: request) {
       authenticate(request, as: role) {}
     }
@@ -258,7 +258,7 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
   }
 
   func drain(isOverdue: Bool) -> DrainProgress {
-    // A watch begins before it is ended, because a browser does not reconnect after an error.
+    // End a watch only after its head is sent, because a browser does not reconnect after an error.
     if case .streaming(let streaming) = exchange.state,
       !streaming.source.interrupt(mayRedirect: connection.mayRedirect), streaming.framing != nil,
       streaming.source.endsOnHalfClose

@@ -90,7 +90,7 @@ package final class ClientListeners {
 /// node binds it only on acquiring it. In the other modes, nodes bind it in advance to speed up
 /// failover.
 extension ClientListeners {
-  /// Not retained.
+  /// Receives the events of the virtual IP's connections. Not retained.
   package var vipConnectionObserver: (any VIPConnectionObserver)? {
     get { events.observer }
     set { events.observer = newValue }
@@ -166,14 +166,15 @@ extension ClientListeners {
 /// resumed, reset or closed.
 extension ClientListeners {
   /// Adds `Connection: close` to every HTTP/1 response, and completes once no client is about to
-  /// reuse a connection. HTTP/1 has no other way to close one without crossing a request. The
-  /// virtual IP still accepts connections, so its clients see no pause.
+  /// reuse a connection. HTTP/1 has no other way to close one without racing with a new request.
+  /// The virtual IP still accepts connections, so its clients see no pause.
   package func endKeepAlive(_ scope: DrainScope) -> EventLoopFuture<Void> {
     let deadline = loop.now + limits.drainTimeout
     let first = begin(.endingKeepAlive, scope, within: limits.drainTimeout)
     guard distribution.servers.count > 1 else { return first }
     let generation = drainGeneration
-    // A server that finished early may have begun a password hash since.
+    // Repeat the phase, because a server that finished early may since have begun hashing a
+    // password.
     return first.assumeIsolated().flatMap { [self] in
       guard generation == drainGeneration, loop.now < deadline else { return first }
       return begin(.endingKeepAlive, scope, within: deadline - loop.now)
@@ -218,7 +219,8 @@ extension ClientListeners {
     drainGeneration += 1
     let clock = DrainClock(phase, scope, within: timeout, limits, at: loop.now)
     let stopping = isStopping ? sockets : phase == .draining ? virtualSockets : []
-    // The sockets go first, so that every server sees that it must wait for their last connections.
+    // Stop accepting before the servers begin, so that each waits for the last accepted
+    // connections.
     let stopped = stopping.map {
       $0.stopAccepting(closes: isStopping || $0.kind != .standby, clock)
     }

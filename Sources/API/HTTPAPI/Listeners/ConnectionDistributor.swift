@@ -30,7 +30,7 @@ final class ConnectionDistributor: ChannelInboundHandler {
     let channel = unwrapInboundIn(data)
     defer { channel.close(promise: nil) }
     guard let socket = TCPSocket(channel) else { return }
-    // The fence may drop a reset, so the observer must also learn of connections that get one here.
+    // Report even a connection that is reset below: the nftables fence may drop the reset.
     let endpoints = source.connectionOpened(channel, socket)
     guard let accepted = admit(channel, socket, endpoints) else {
       return source.connectionClosed(endpoints)

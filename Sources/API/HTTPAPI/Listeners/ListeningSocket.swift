@@ -20,10 +20,10 @@ final class ListeningSocket: Sendable {
     /// Cleared before the channel closes, so it is valid while the lock is held.
     var socket: TCPSocket?
     var dropsSYNs = false
-    /// Stays true, because connections in the backlog keep the setting after `resume`.
+    /// Never cleared: connections in the backlog inherit `dropsPackets` and keep it after `resume`.
     var hasDroppedSYNs = false
     var awaitsRetransmission = false
-    /// The call of `stopAccepting` that is neither finished nor cancelled.
+    /// The ID of the `stopAccepting` call in progress, or nil once it is finished or cancelled.
     var activeStop: Int?
     var stopCount = 0
   }
@@ -41,7 +41,7 @@ final class ListeningSocket: Sendable {
   /// Connections that were accepted, but that no server has adopted yet.
   let unadoptedCount = Atomic(0)
   private let openCount = Atomic(0)
-  /// Even while connections are admitted.
+  /// An even number while connections are admitted, and an odd number after `revoke`.
   private let currentGeneration: Atomic<Int>
   private let state: Mutex<State>
   private let loop: any EventLoop
@@ -122,7 +122,7 @@ final class ListeningSocket: Sendable {
 
   // MARK: Admission
 
-  /// A connection is served only while this has the value that it had at the accept.
+  /// Advanced by `admit` and `revoke`. A connection from an earlier generation must be reset.
   var generation: Int { currentGeneration.load(ordering: .sequentiallyConsistent) }
 
   var admittingGeneration: Int? {
@@ -219,7 +219,8 @@ final class ListeningSocket: Sendable {
     guard let socket = state.withLock({ $0.socket }) else { return true }
     let isOverdue = stop.clock.isOverdue
     if !state.withLock({ $0.dropsSYNs }) {
-      // At the virtual IP, waiting for a retransmission would pause every client.
+      // If the socket stays open, let handshakes finish before dropping packets. At the virtual IP,
+      // waiting for one client to retransmit would pause all the others.
       guard stop.closes || isOverdue || !hasHalfOpenConnections(&stop) else { return false }
       state.withLock { state in
         guard state.activeStop == stop.id else { return }

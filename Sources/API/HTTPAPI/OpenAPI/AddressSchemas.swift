@@ -29,7 +29,7 @@ extension DefinitionField {
       schema["$enum"] = .array(names.map { .string($0) })
     }
     schema["$maxItems"] = maxItems.map { .literal("\($0)") }
-    // Not the keyword `default`: generated clients would send the value where it is not allowed.
+    // Avoid JSON Schema's `default`: generated clients would send that value where it is invalid.
     schema["$description"] = .string(help + (defaultText.map { " Default: \($0)." } ?? ""))
     return (isRequired ? key : key + "?", schema)
   }

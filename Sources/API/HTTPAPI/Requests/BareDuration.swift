@@ -24,10 +24,10 @@ struct BareDuration {
       """)
   }
 
-  /// Throws unless the cluster's level allows the duration. Otherwise reports its sender, whom an
+  /// Throws if the cluster's feature level requires a unit. Otherwise records the client, which an
   /// upgrade would break.
   func admit(in request: Request, on server: HTTPServer) throws(ClientError) {
-    // The level is final only once the node has applied its log, so it is read last.
+    // Read the replay state before the feature level, which is final only after the log is applied.
     let isStarting = server.services.isReplayingLog || server.port.header.index == .zero
     guard server.group.level < .durationUnits else { throw rejection }
     guard !isStarting else { throw .replayingLog }

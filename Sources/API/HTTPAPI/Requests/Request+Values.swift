@@ -148,7 +148,7 @@ extension RangeQuery.Order {
 }
 
 extension ClientError {
-  /// An empty value is usually an unset variable.
+  /// Rejects an empty prefix or start, which usually comes from an unset shell variable.
   static let emptyBound = badRequest(
     #"prefix or start is empty; omit start to begin at the first key, or specify "all":true"#)
 }

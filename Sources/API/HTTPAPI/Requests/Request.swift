@@ -30,8 +30,8 @@ final class Request {
   var resumeParameters: [(QueryParameter, String)] = []
   /// The first duration without a unit that the route's handler has parsed.
   var bareDuration: BareDuration?
-  /// Whether the request deletes or grants keys from an empty prefix or start. 0.4.0's clients do
-  /// so on purpose, so only level 7 rejects it.
+  /// Whether a delete or a permission grant has an empty prefix or start. Clients of release 0.4.0
+  /// send that on purpose, so it is rejected only from feature level 7 on.
   var hasEmptyBound = false
 
   init(

@@ -14,8 +14,8 @@ struct RequestHeaders {
   private(set) var wantsClose = false
   private(set) var wantsKeepAlive = false
   private(set) var expectsContinue = false
-  /// False for curl. Without `--location`, even `curl --fail` reports a redirect as success, so a
-  /// script would go on as if it held its lock.
+  /// Whether the client may be sent a redirect. False for curl: without `--location`, even `curl
+  /// --fail` reports a redirect as success, so a script would go on as if it held its lock.
   private(set) var isSafeToRedirect = true
   private(set) var browser: BrowserHints = []
   /// Whether there is an Expect header, supported or not. If so, the client may never send the

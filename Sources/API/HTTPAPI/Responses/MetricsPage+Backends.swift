@@ -3,8 +3,8 @@ internal import NetworkTypes
 
 // Keep the names and help texts in sync with docs/reference/METRICS.md.
 extension MetricsPage {
-  /// A value that is unknown has no sample. A registered backend's endpoint is the value of a key,
-  /// so a number replaces it unless its prefix is `readable`.
+  /// Writes the load balancer metrics, omitting unknown values. A registered backend's endpoint
+  /// comes from a key, so it is labeled `backend-N` unless the key's prefix is in `readable`.
   mutating func writeBackends(of lines: [ServiceAddressOverview.AddressStatus], readable: [String])
   {
     let balancers = lines.flatMap { line in

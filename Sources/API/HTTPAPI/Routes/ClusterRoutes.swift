@@ -64,7 +64,8 @@ enum ClusterRoutes {
     }
   }
 
-  /// The virtual IP is gone before a transfer has a result, so its clients get 202 instead.
+  /// Transfers leadership. A client at the virtual IP gets 202 (Accepted), because this node
+  /// releases that address before the result is known.
   private static func transfer(_ request: Request, _ limits: Limits) throws(ClientError)
     -> Route.Action
   {

@@ -83,7 +83,7 @@ enum NodeRoutes {
         return completion(result.map { ($0, [], []) })
       }
       let balancers = (metrics.addresses ?? []).flatMap(\.entry.service.options.balancers)
-      // A scrape during the replay of the log may not be allowed to see any.
+      // Omit quotas and prefixes if fetching them fails, as it may while the log is replayed.
       server.port.fetchQuotas(for: request.caller) { quotas in
         server.port.fetchReadable(among: balancers.compactMap(\.prefix), for: request.caller) {
           completion(.success((metrics, (try? quotas.get()) ?? [], (try? $0.get()) ?? [])))

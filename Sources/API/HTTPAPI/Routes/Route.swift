@@ -69,7 +69,8 @@ final class Route: Sendable {
   /// requests.
   let submitsToNode: Bool
   let concurrency: Concurrency
-  /// Whether the route may use the reserve of a budget that its own user has exhausted.
+  /// Whether requests may use reserved capacity even if their own user has exhausted the shared
+  /// limit. True for root-only routes and lease renewals.
   let isUrgent: Bool
 
   private init(

@@ -16,7 +16,7 @@ enum ServiceAddressRoutes {
     server.port.fetchLocalAddresses(completion)
   } render: { result, request, server, response throws(ClientError) in
     let overview = try result.get()
-    // Without a leader, the caller's permissions may be outdated, so none of them counts.
+    // Redact for everyone but root: without a leader, a user's permissions may be outdated.
     let isRoot =
       request.credential == .rootCertificate
       || request.caller.map { server.services.authenticator?.isRoot($0) == true } ?? true

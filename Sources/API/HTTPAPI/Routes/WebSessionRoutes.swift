@@ -128,7 +128,7 @@ extension Request {
   /// Empty if the request names no prefix.
   fileprivate func sessionPrefix() throws(ClientError) -> Bytes {
     guard let prefix = parameters[.sessionPrefix] else { return [] }
-    // Neither an unset variable nor a forgotten slash may select other sessions.
+    // Require a trailing separator, so that an empty or partial prefix selects no other sessions.
     guard let last = prefix.last.map({ Character(Unicode.Scalar($0)) }), last.isASCII,
       !last.isLetter, !last.isNumber
     else { throw .badRequest("prefix must end with a separator, as in prefix=shop/") }

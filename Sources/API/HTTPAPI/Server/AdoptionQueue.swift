@@ -1,7 +1,7 @@
 internal import NIOCore
 
-/// The connections that wait for an I/O thread. The preferred ones and the others take turns, so
-/// that neither kind waits for a flood of the other.
+/// Accepted connections that wait for an I/O thread. Those from addresses with few connections
+/// (preferred) alternate with the rest, so that neither kind waits behind a flood of the other.
 struct AdoptionQueue {
   private var preferred = CircularBuffer<AcceptedSocket>()
   private var others = CircularBuffer<AcceptedSocket>()

@@ -35,7 +35,7 @@ package struct AllowedHosts: Sendable {
   static func checkOrigin(
     _ host: URIAuthority?, _ origin: URIAuthority?, _ browser: BrowserHints, _ method: RequestMethod
   ) throws(HTTPRejection) {
-    // The browser's own verdict holds even behind a proxy that rewrites the Host header.
+    // Trust `Sec-Fetch-Site: same-origin`, which is right even if a proxy rewrites the Host header.
     let matches = origin == nil || origin == host || browser.contains(.sameOrigin)
     let isLink = method == .get && browser.contains(.topLevel)
     guard matches, !browser.contains(.crossOrigin) || isLink else {

@@ -18,7 +18,7 @@ final class ConnectionDrain {
   /// The connections that the current pass has yet to visit, and the result of those it has.
   private var unvisited: [ClientConnection] = []
   private var progress = DrainProgress.finished
-  /// The current pass abandons the connections that wait for no more than this.
+  /// The current pass abandons each unfinished connection whose progress is at most this value.
   private var timedOut = DrainProgress.finished
 
   /// Whether connections may arrive that the current pass does not cover.
@@ -57,7 +57,7 @@ final class ConnectionDrain {
       progress = max(progress, visit(connection))
     }
     if unvisited.isEmpty, progress <= timedOut, !expectsConnections { return finish() }
-    // A long pass must not use up the time that the replica allows for the second phase.
+    // Stop ending keep-alives at the deadline, even mid-pass, to leave time for `.draining`.
     if phase == .endingKeepAlive, clock.isExpired { return finish() }
     if progress == .waitingForNode { elapsedAtLastWork = clock.elapsed }
     let delay = unvisited.isEmpty ? Limits.drainInterval : BatchScheduler.interval
@@ -68,25 +68,25 @@ final class ConnectionDrain {
     let sockets = listeners.compactMap(\.socket)
     expectsConnections = !clock.isExpired && sockets.contains(where: \.expectsConnections)
     for listener in listeners {
-      // The wait for adoption is not charged to the client.
+      // Restart the client timeout, because a new connection has been waiting for this server.
       if listener.hasNewConnections { elapsedAtLastWork = clock.elapsed }
       listener.hasNewConnections = false
       unvisited += listener.connections.values
     }
     let extra = sockets.contains(where: \.awaitsRetransmission) ? Limits.retransmission : .zero
-    // A request may have arrived since the last pass, and the clients' timeout must not fail it.
+    // Count the client timeout from the node's last work, so that it cannot fail a new request.
     let waited = clock.elapsed - elapsedAtLastWork
     timedOut = waited >= clock.clientTimeout + extra ? .waitingForClient : .finished
     if clock.isExpired { timedOut = .waitingForNode }
-    // A password hash takes longer than a whole handover, and etcd's clients log in again after
-    // each one. Waiting for it in the first phase pauses nobody.
+    // Wait for pending password checks now, while clients are still served. A check takes longer
+    // than a whole VIP handover, and etcd's clients log in again after each handover.
     let awaitsHash = phase == .endingKeepAlive && services.pendingVerifications > 0
     progress = awaitsHash ? .waitingForNode : .finished
   }
 
   private func visit(_ connection: ClientConnection) -> DrainProgress {
     guard phase == .draining else { return connection.endKeepAlive() }
-    // A handshake that begins this late would start a request that the deadline cuts off.
+    // Past half of the drain's time, a new TLS handshake would not leave time for its request.
     if clock.isPastMidpoint, connection.queuedTLSInput?.kind == .clientHello {
       connection.closeSocket()
     }

@@ -1,4 +1,4 @@
-/// What a connection holds from its accept until `HTTPServer.release`.
+/// A connection's slot and admission details, held from its accept until `HTTPServer.release`.
 struct ConnectionPermit: Sendable {
   var slot: ConnectionSlot
   /// Whether the client is on this host. Determined only above the connection limit.

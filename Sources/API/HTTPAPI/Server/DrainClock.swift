@@ -1,6 +1,6 @@
 internal import NIOCore
 
-/// The time that clients have had during a drain. It excludes stalls of the event loop.
+/// Measures how long a drain has waited for clients, excluding stalls of the event loop.
 struct DrainClock: Sendable {
   private let deadline: NIODeadline
   private let midpoint: NIODeadline

@@ -113,7 +113,7 @@ extension HTTPServer {
     }
   }
 
-  /// Takes the slot of the oldest connection that occupies the reserve without using it. A
+  /// Closes the oldest evictable connection in a reserve slot, and gives that slot to `permit`. A
   /// flood cannot evict a client with few connections, whose first bytes may still be on their way.
   private func reclaimReserve(for permit: inout ConnectionPermit) {
     let (isLocal, isPreferred) = (permit.isLocal, permit.isPreferred)

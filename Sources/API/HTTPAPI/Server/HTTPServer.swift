@@ -113,7 +113,8 @@ package final class HTTPServer {
     }
   }
 
-  /// Makes room at the connection limit. Below it, a client may connect long before it logs in.
+  /// Closes idle, unauthenticated connections to make room at the connection limit. Below the limit
+  /// they are kept, because a client may connect long before it logs in.
   private func closeAnonymousConnections() {
     let idle = listeners.lazy.flatMap(\.connections.values).filter(\.isIdleAndAnonymous)
     for connection in Array(idle.prefix(Limits.closeBatch)) { connection.closeSocket() }

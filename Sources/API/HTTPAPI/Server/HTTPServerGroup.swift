@@ -49,10 +49,12 @@ package final class HTTPServerGroup: Sendable {
     return nil
   }
 
-  /// The slots in each half of the reserve that a flooding address must leave for others to log in.
+  /// How many slots of `.reserve`, and of `.localReserve`, only clients with few connections may
+  /// take, so that they can log in during a flood.
   private var keptSlots: Int { limits.reservedConnections / 8 }
 
-  /// An address stops having few before its own connections reach the kept slots.
+  /// Whether a client address has few enough connections to be preferred. The threshold is low
+  /// enough that one address cannot fill the `keptSlots` by itself.
   func hasFewConnections(_ account: ClientAccount) -> Bool {
     let own = account[.connections]
     return connections.share.reserve(forUserWith: own) > 0

@@ -37,7 +37,7 @@ final class LargeMessageQueue {
   func submit(
     _ reply: ClientReply, for account: ClientAccount, _ deliver: @escaping (ClientReply) -> Void
   ) {
-    // The keys and values are shared with the store.
+    // Charge only the per-item overhead, because the keys and values share the store's memory.
     var charge = BudgetCharge(group.unsentBytes, account)
     let size =
       if case .range(let page) = reply.body { page.items.count * KeyValue.overhead } else { 0 }

@@ -52,8 +52,8 @@ final class WatchResponseSource: StreamingResponseSource {
     return false
   }
 
-  /// A drain ends a long poll as if its wait had expired. The delay lets a poll that has just
-  /// arrived find its change, and the reported revision skips none.
+  /// Makes a connection drain end a long poll as if it had timed out. A 1 ms delay lets a new poll
+  /// find its change first. The reported revision is at most `after`, so a retry misses no change.
   private func expireWhenInterrupted(
     _ context: RequestContext, _ connection: any ResponseChunkReceiver
   ) {

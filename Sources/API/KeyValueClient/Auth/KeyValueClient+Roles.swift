@@ -23,7 +23,7 @@ extension KeyValueClient {
   public func grantPermission(
     _ access: Permission.Access, on range: KeyRange, toRole name: String
   ) async throws(ClientError) {
-    // Level 7 rejects an empty prefix, and below it a node may not know the field `all`.
+    // Feature level 7 needs `all` instead of an empty prefix, but older nodes may not know `all`.
     var isAll = range == .all
     if isAll { isAll = try await status().level >= .explicitAll }
     try await send(

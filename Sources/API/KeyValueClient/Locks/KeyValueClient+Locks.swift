@@ -78,7 +78,7 @@ extension KeyValueClient {
 }
 
 extension ClientError {
-  /// The rejection of a later request does not undo an earlier grant.
+  /// This error with the outcome `unknown`, because an earlier attempt may have acquired the lock.
   fileprivate var withLockPossiblyHeld: ClientError {
     guard outcome == .notApplied else { return self }
     return ClientError(

@@ -10,8 +10,8 @@ struct UnresolvedLockAttempts {
 
   var mayBeGranted: Bool { first != nil }
 
-  /// Only a retry with the same idempotency key, while the cluster still knows that key, learns the
-  /// result of an earlier attempt.
+  /// Records a failed attempt. An earlier unknown outcome is resolved only by a retry with the same
+  /// idempotency key, sent while the cluster still retains that key.
   mutating func record(_ error: ClientError, key: String?, sent: ContinuousClock.Instant) {
     if error.outcome == .unknown {
       first = first ?? (key, sent)

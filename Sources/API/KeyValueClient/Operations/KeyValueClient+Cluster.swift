@@ -36,7 +36,8 @@ extension KeyValueClient {
     return try await successor(of: responder, after: Term(number), expecting: target)
   }
 
-  /// Waits for the result of a transfer that was requested at the virtual IP, which moves first.
+  /// Polls for the new leader. A transfer requested at the virtual IP returns 202 without a result,
+  /// because the old leader releases that address first.
   private func successor(
     of formerLeader: NodeID?, after term: Term, expecting target: NodeID?
   ) async throws(ClientError) -> NodeID {
@@ -99,7 +100,7 @@ extension KeyValueClient {
   package func statusDocument() async throws(ClientError) -> (ClusterStatus, [UInt8]) {
     let (status, body) = try await read(
       HTTPRequest(.get, "/v1/cluster"), ClusterStatus.readJSON)
-    // Such a status has no conditions, and would look healthy.
+    // A node older than 0.4.0 reports no health conditions, so its cluster would look healthy.
     guard status.newestLevel >= .oldestLive else {
       throw .badRequest(
         "the node runs a release of Quoin before 0.4.0: use that release's client, or see "

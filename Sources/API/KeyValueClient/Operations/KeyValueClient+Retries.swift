@@ -161,7 +161,7 @@ extension KeyValueClient {
     let failed = rotation.current
     preferredEndpoint.recordFailure(failed)
     let leader = error.leader.flatMap { Endpoint($0.client)?.secured(as: failed) }
-    // Credentials for loopback, such as the end of a tunnel, must not follow the hint elsewhere.
+    // Ignore the leader hint if following it would send credentials in plaintext beyond loopback.
     let isSafe = leader.map(configuration.maySendSecrets) == true
     rotation.advance(hint: isSafe || configuration.effectiveCredentials == nil ? leader : nil)
   }
@@ -318,7 +318,8 @@ extension RequestRetryPolicy {
     if case .deduplicatedWrite = self { true } else { false }
   }
 
-  /// After an unknown outcome, a write without its idempotency key may be applied twice.
+  /// Whether to resend without the idempotency key that the cluster rejected. After an unknown
+  /// outcome this could apply the write twice, so it then requires `.sendAgain`.
   fileprivate func dropsKey(after failure: RequestAttemptError, isUnknown: Bool) -> Bool {
     failure.isIdempotencyKeyRejection
       && (!isUnknown || self == .deduplicatedWrite(ifUnknown: .sendAgain))

@@ -114,7 +114,7 @@ extension JSONReplyParser {
   }
 }
 
-/// An object of a usage or quota list: what it is about, and numbers.
+/// One row of a usage or quota response: its key prefix or client, and its numeric fields.
 private struct UsageRow {
   var prefix: Bytes = []
   var client: ClientUsage.ID?

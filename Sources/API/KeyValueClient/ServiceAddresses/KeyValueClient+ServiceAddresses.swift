@@ -147,7 +147,7 @@ extension KeyValueClient {
     }
     var request = HTTPRequest(.post, path)
     request.isSlow = true
-    // A retry would wait for the quorum, for example to verify a password.
+    // Do not retry: the next attempt would wait for a quorum, for example to verify a password.
     request.isRejectionFinal = true
     try await send(request)
   }

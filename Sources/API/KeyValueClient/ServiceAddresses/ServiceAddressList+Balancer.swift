@@ -12,7 +12,7 @@ extension ServiceAddressList {
     public internal(set) var isReported = false
     /// Registered backends are listed only for a user who may read their keys.
     public internal(set) var backends: [Backend] = []
-    /// Such as malformed registrations.
+    /// Warnings about the load balancer, such as malformed backend registrations.
     public internal(set) var warnings: [String] = []
 
     package var listener: ListenerPort { ListenerPort(port, isUDP: transport == .udp) }

@@ -91,8 +91,8 @@ final class HTTPExchangeHandler: ChannelDuplexHandler {
     }
   }
 
-  /// A TLS connection keeps reading while it closes. The server's response to that half-close is
-  /// not the outcome of a request.
+  /// Fails pending requests before closing. TLS keeps reading while it closes, and the server's
+  /// response to that half-close must not be taken for the outcome of a request.
   func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
     failPending(.lost("the connection was closed before the response"))
     context.close(mode: mode, promise: promise)

@@ -27,7 +27,7 @@ package enum PinRemover {
     defer { directory.removeIfEmpty() }
     // In a container, a shell may see another boot ID than vipguard did in its sandbox.
     let files = try directory.allRecords().filter { selection?.contains($0.address) ?? true }
-    // The kernel and the units' own records stand in for a record that is unreadable.
+    // Skip unreadable records: their pins are still found in the kernel and in the units' records.
     let records = files.compactMap {
       try? PinRecord(decoding: directory.record(of: $0, in: $1)[...])
     }
@@ -49,11 +49,11 @@ package enum PinRemover {
     if files.isEmpty { logLine("there is no record of such a pin for \(socket); \(advice)") }
   }
 
-  /// Returns the addresses in the stopped units' own records.
+  /// Stops the systemd units of the selected pins, and returns the addresses in their pin records.
   private static func stopUnits(of selection: [IPAddress]?, named: [GuardPin.Unit]) throws
     -> [IPAddress]
   {
-    // kvnode chose these names, so they count only if root has allowed the unit to run.
+    // `named` comes from the unprivileged kvnode, so consider only units that root has allowed.
     let files = try UnitFileAccess.entries(of: SystemdUnitPaths.directory)
     let units = Set(files.compactMap(SystemdUnitPaths.runningUnit))
     var addresses: [IPAddress] = []
@@ -69,7 +69,7 @@ package enum PinRemover {
       }
       guard let seconds else { continue }
       logLine("stopping \(unit)")
-      // Without a pin, the supervisor reads only the stop timeout.
+      // The other fields are placeholders: only `lifetimeSeconds`, the stop timeout, is read here.
       try SystemdUnitSupervisor(unit).stopPinnedUnit(
         as: GuardHello(
           cluster: ClusterID(0, epoch: 0), node: NodeID(0),

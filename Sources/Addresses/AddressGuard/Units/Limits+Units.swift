@@ -12,7 +12,8 @@ extension Limits {
   static let unitTextBytes = 1 << 20
   /// Cgroups below one unit. Container managers create a few per container.
   static let cgroupsPerUnit = 4096
-  /// Queries per inspection. Each finds one more level of members, and the next inspection resumes.
+  /// The maximum `systemctl show` runs per inspection. Each finds one more level of the units that
+  /// belong to the managed unit, and the next inspection continues from there.
   static let inspectionRounds = 16
   /// Packets from kvnode per iteration, so that a flood cannot delay a kill.
   static let unitPacketsPerIteration = 64

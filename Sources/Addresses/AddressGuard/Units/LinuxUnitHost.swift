@@ -5,8 +5,8 @@ import LinuxNetwork
 internal import ProcessSupport
 import UnitSupervision
 
-/// Carries out the requests of `UnitSupervisor`, and keeps the drop-ins and the kill script in step
-/// with the members that it finds.
+/// Carries out the requests of `UnitSupervisor` with systemctl. Also keeps the systemd drop-ins and
+/// the kill script up to date with the units that belong to the managed unit (its members).
 final class LinuxUnitHost: UnitHost {
   private let unit: String
   private let inspector: UnitInspector
@@ -27,7 +27,7 @@ final class LinuxUnitHost: UnitHost {
     (self.unit, canonicalName, inspector) = (unit, unit, UnitInspector(unit))
   }
 
-  /// What `advance` waits for. A nil element means that it must be called again at once.
+  /// The descriptors to poll before calling `advance`. If one is nil, call it without waiting.
   var descriptors: [Int32?] {
     (isRequestInProgress ? [(job ?? inspector.command)?.descriptor] : [])
       + (reload.map { [$0.descriptor] } ?? [])
@@ -122,7 +122,7 @@ final class LinuxUnitHost: UnitHost {
         let script = UnitKillScript.text(for: snapshot.units, in: hierarchy)
         if try UnitFileAccess.read(path) != script { try UnitFileAccess.write(script, to: path) }
       }
-      // A reload in progress could miss a change, and would still remove the marker.
+      // Change no drop-in during a daemon-reload, which could miss it yet clear the reload marker.
       if reload == nil { try UnitDropIns(unit).reconcile(restricting: inspection.restricted) }
       snapshot.needsReload = try UnitFileAccess.exists(SystemdUnitPaths.reloadMarker(of: unit))
       if snapshot.needsReload, reload == nil, BootClock.now() >= nextReload {

@@ -49,7 +49,7 @@ package final class SystemdUnitSupervisor {
       if supervisor.isFinished { break }
       wait(until: min(supervisor.nextStep, notifyWatchdog()))
     }
-    // The next supervisor may unpin the unit, and die, before it has written the script.
+    // Keep a pinned unit's kill script: the next supervisor may unpin and die before writing one.
     guard host.storedPin() == .absent else { return }
     try UnitFileAccess.remove(SystemdUnitPaths.killScript(of: unit))
   }

@@ -1,7 +1,7 @@
 import Glibc
 import GuardProtocol
 
-/// The supervisor's connection to kvnode. The first handshake selects its one channel.
+/// A unit supervisor's socket to kvnode. It serves only the channel of the first handshake.
 struct UnitChannel {
   private let socket: SeqPacketSocket
   private var buffer = [UInt8](repeating: 0, count: GuardProtocol.Limits.packetBytes)
@@ -40,7 +40,7 @@ struct UnitChannel {
   mutating func send(_ replies: [GuardReply]) {
     guard isOpen else { return }
     if let channel {
-      // Conditions are repeated, so they need not pile up for a kvnode that is not reading.
+      // Drop condition reports while there is a backlog, because they are resent periodically.
       let kept = replies.filter { if case .condition = $0 { backlog.isEmpty } else { true } }
       backlog += GuardPacket(kept.map { .init($0, on: channel) }).encoded
     }

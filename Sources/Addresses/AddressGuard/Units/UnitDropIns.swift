@@ -1,9 +1,9 @@
 import Glibc
 import GuardProtocol
 
-/// The drop-ins that extend the permit and the supervisor's `ExecStopPost=` to a unit's canonical
-/// name and its members. They run no program of Quoin, so they also work with the vipguard of
-/// another release.
+/// The systemd drop-ins that apply the permit (the file without which a managed unit cannot start)
+/// and the supervisor's `ExecStopPost=` to the unit's canonical name and its member units. They run
+/// no program of Quoin, so they also work with the vipguard of another release.
 package struct UnitDropIns: Sendable {
   /// The units that depend on the permit, each list in ascending order.
   package struct Restricted: Equatable, Sendable {
@@ -51,7 +51,7 @@ package struct UnitDropIns: Sendable {
 
   /// The units that have a link to this unit's permit.
   package func restricted() throws(SystemError) -> Restricted {
-    // Links that outlast the drop-in belong to an earlier setup, perhaps of another unit.
+    // Without the permit drop-in, canonical-name links are left over, perhaps from another unit.
     let isSetUp = try UnitFileAccess.exists(permitDropIn)
     return Restricted(
       canonical: isSetUp ? try names(having: canonicalLink) : [],

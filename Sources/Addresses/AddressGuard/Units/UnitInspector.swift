@@ -17,9 +17,10 @@ package final class UnitInspector {
   private var known = UnitDropIns.Restricted()
   private var hasSearchedAliases = false
   private var rounds = 0
-  /// A complete graph that waits for the list of jobs.
+  /// The inspected units, kept while `systemctl list-jobs` is still running.
   private var graph: UnitGraph?
-  /// Kept after the unit stops, because it would escape again.
+  /// The error for a main process that left the unit's cgroup. Kept after the unit stops, because
+  /// the process would leave again on the next start.
   private var escape: String?
 
   package init(_ unit: String) { self.unit = unit }
@@ -48,7 +49,7 @@ package final class UnitInspector {
         names: names, output: output, former: known.members, canonical: known.canonical)
     else { throw SystemError(message: "systemctl show did not describe \(unit) and its members") }
     if found.isUnresolved, known.canonical.isEmpty, !hasSearchedAliases {
-      // Of several units that declare the alias, none is known to be the managed one.
+      // Resolve the alias only if exactly one unit file declares it; otherwise it is ambiguous.
       let declaring = try UnitAliases.units(declaring: unit)
       if declaring.count == 1 { known.canonical = declaring }
       hasSearchedAliases = true

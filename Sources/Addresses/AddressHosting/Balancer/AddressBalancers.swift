@@ -63,7 +63,7 @@ struct AddressBalancers: Sendable {
       (reportedRules, reportAt, flowCopyProblem) = ([], .distantFuture, nil)
       return
     }
-    // The status precedes the health report, so that standbys judge themselves by it in time.
+    // Report the backends before this host's health, so that standbys update their own in time.
     guard now >= reportAt || rules != reportedRules || health != reportedHealth else { return }
     (reportedRules, reportedHealth, reportAt) = (rules, health, now + BalancerStatus.interval)
     let statuses = pools.map { pool in

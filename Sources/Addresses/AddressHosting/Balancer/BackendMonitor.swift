@@ -2,18 +2,19 @@ internal import ClientProtocol
 internal import Determinism
 internal import NetworkTypes
 
-/// Checks one backend.
+/// Runs the health check of one backend.
 ///
-/// A holder that translates connects from the load balancer's source address, as clients' packets
-/// do. While that fails, it also connects from its own address. If only the latter works, no other
-/// holder would do better, and the address must not move from node to node.
+/// In NAT mode, the holder connects from the load balancer's source address, as clients' packets
+/// do. While that fails, it also connects from its own address. If only the latter works, the
+/// backend lacks a return route. No other holder would do better, so the address must not move.
 struct BackendMonitor: Sendable {
   let check: HealthCheck
   let host: String?
   let source: IPAddress?
   private var monitor: HealthMonitor
   private var comparison: HealthMonitor?
-  /// The comparison's result at the last failure. Nil until there is one.
+  /// Whether the check from this host's own address passed when the main check last failed. Nil
+  /// until that is known.
   private var answersOwnAddress: Bool?
 
   /// - Parameter toleratedFailures: if given, the backend is assumed to be up, and stays so through
@@ -60,7 +61,7 @@ struct BackendMonitor: Sendable {
     }
     comparison?.reconcile(&context)
     guard let state = comparison?.health.state, state != .unknown else { return }
-    // A recovering backend may pass the comparison first, so only a new failure counts.
+    // Update only on a new failure: a recovering backend may pass the own-address check first.
     if answersOwnAddress == nil || monitor.consecutiveFailures > failures {
       answersOwnAddress = state == .healthy
     }

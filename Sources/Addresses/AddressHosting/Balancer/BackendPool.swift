@@ -61,12 +61,12 @@ struct BackendPool: Sendable {
     if newRole.source != role.source || new.isDirect != config.isDirect {
       holderVerdicts.removeAll { $0.verdict == .noReturnPath }
     } else if role.isHolder, !newRole.isHolder {
-      // The next holder needs a round of checks before it can say so.
+      // Remember `noReturnPath` verdicts until the next holder's own checks can report them.
       holderVerdicts = members.map(\.status).filter { $0.verdict == .noReturnPath }
       holderVerdictsExpiry = context.now + Limits.verdictMemory
     }
     if newRole.isHostHealthy, !role.isHostHealthy {
-      // These failures may have been the host's own, so the checks start again.
+      // Restart these checks, because this host, not the backend, may have caused the failures.
       for index in members.indices where members[index].monitor?.verdict == .noReturnPath {
         members[index].monitor?.cancel(&context)
         members[index].monitor = nil
@@ -81,7 +81,7 @@ struct BackendPool: Sendable {
   }
 
   mutating func adopt(_ status: BalancerStatus, at now: Instant) {
-    // A new holder has yet to find out, and forgetting would invite the next move.
+    // Keep `noReturnPath` while a new holder's check is pending, or the address would move again.
     holderVerdicts = status.backends.map { backend in
       var backend = backend
       if backend.verdict == .pending, holderVerdict(of: backend.target) == .noReturnPath {
@@ -157,8 +157,8 @@ struct BackendPool: Sendable {
     members.append(Member(status: status))
   }
 
-  /// A backend that is in use stays so through a takeover or a change of its check. It gets the
-  /// whole of `fall` only if an earlier holder has vouched for it.
+  /// Creates a backend's health monitor. A backend in use stays up through a takeover or a change
+  /// of its check. It gets all `fall` failures only if the last holder reported it as up.
   private func monitor(for member: Member) -> BackendMonitor? {
     let target = member.status.target
     guard let path = config.check, isAllowed(target) else { return nil }
@@ -184,8 +184,8 @@ struct BackendPool: Sendable {
 
   // MARK: Results
 
-  /// Whether the rule rests on a verdict for every backend. vipguard observes only the backends
-  /// that it has, so any observation counts.
+  /// Whether every backend has a check result. One observation from vipguard is enough, because
+  /// vipguard reports only on the backends that it already has.
   var isChecked: Bool {
     registry?.isRead != false && members.allSatisfy { $0.monitor?.verdict != .pending }
       && (!observations.isEmpty || !members.contains { config.isDirect || $0.status.isRegistered })
@@ -198,7 +198,7 @@ struct BackendPool: Sendable {
     let isListedLocal =
       observation?.isLocal == true && !config.isDirect && !member.status.isRegistered
     if let problem = observation?.problem, !isListedLocal { return (.down, problem) }
-    // Until vipguard has seen it, a registered backend may be any port of this host.
+    // A registered backend could name a port of this host, so wait for vipguard to check it.
     if member.status.isRegistered, observation == nil { return (.pending, "not checked yet") }
     if config.isDirect, observation == nil { return (.pending, "not resolved yet") }
     let checked = member.monitor?.verdict ?? .up
@@ -264,7 +264,7 @@ struct BackendPool: Sendable {
   }
 
   func status(at now: Instant) -> BalancerStatus {
-    // A count from before a drain could end `drain --wait` too early.
+    // Omit traffic counts from before the last weight change, which could end `drain --wait` early.
     let isCurrent = observedAt >= weightsChangedAt && now < observedAt + Limits.trafficValidity
     var status = BalancerStatus(config.listener)
     status.backends = members.map { member in
@@ -274,7 +274,7 @@ struct BackendPool: Sendable {
       }
       return backend
     }
-    // One place is kept for the count, and one for the flow copy's problem.
+    // Leave room for two more warnings: the number omitted, and a problem with copying flows.
     status.warnings = Array(warnings.prefix(BalancerStatus.maxWarnings - 2))
     if case let rest = warnings.count - status.warnings.count, rest > 0 {
       status.warnings.append("\(rest) more registrations are ignored")

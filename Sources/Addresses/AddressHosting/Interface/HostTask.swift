@@ -35,7 +35,7 @@ package struct AssignmentHook: Hashable, Codable, Sendable {
   package var hasSucceeded: Bool?
 }
 
-/// Says on disk that an address may be pinned. It is written before the pin is requested.
+/// A record on disk that an address may be pinned. It is written before the pin is requested.
 package struct PinMarker: Hashable, Codable, Sendable {
   /// The hook of the pinned assignment. The pin's own number cannot identify that assignment,
   /// because it changes with every restart.

@@ -39,7 +39,7 @@ package enum HostingReport: Hashable, Sendable {
   /// How long this host may answer for a service address after its lease, for lack of a fence.
   case serviceExpiryMargin(TimeSpan)
   case balancer(BalancerUpdate)
-  /// The result of a probe, without its assignment.
+  /// The result of probing an address as a client would. It does not yet name the assignment.
   case path(PathReport)
   case vip(VIPOwnershipEvent)
   case vipTier(FencingTier)
@@ -49,7 +49,7 @@ package enum HostingReport: Hashable, Sendable {
   case vipUnverified(String?)
   /// Whether to accept connections at the VIP. If false, the open ones are reset.
   case servesVIP(Bool)
-  /// Requests a step, which ends with `VIPHost.complete`. `servesVIP` and `resumeVIP` cancel it.
+  /// Requests a drain step, which `VIPHost.complete` ends. `servesVIP` and `resumeVIP` cancel it.
   case drainVIP(VIPDrainStep)
   /// Undoes the steps of a drain.
   case resumeVIP

@@ -10,14 +10,15 @@ internal import RaftTypes
 extension HostedAddress {
   var isPinned: Bool { hold?.isPinned == true }
 
-  /// Whether an earlier kvnode may have left a pin, and vipguard has yet to say.
+  /// Whether an earlier kvnode process may have left a pin that vipguard has not yet reported on.
   var isAwaitingPinReport: Bool {
     pinning.isMarked && hold == nil && pinning.reported != .absent && !addressPin.isKnown
   }
 
   private var addressPin: PinEvidence { guarded?.channel.pin ?? PinEvidence() }
 
-  /// Without a hold, the marker may be that of a pin which vipguard has yet to report.
+  /// The pin marker to keep on disk. While the address is not held, the existing marker is kept,
+  /// because it may describe a pin that vipguard has not reported yet.
   private var currentMarker: PinMarker {
     guard hold != nil else { return pinning.marker ?? .unknown }
     return hooks.isClaimDeferred ? .unknown : PinMarker(assignment: hooks.wanted)
@@ -60,7 +61,7 @@ extension HostedAddress {
 
   // MARK: Reconciling
 
-  /// Makes the hold agree with what vipguard has reported.
+  /// Updates `hold` to match the pin, or the absence of one, that vipguard has reported.
   mutating func observePin(_ context: inout HostingContext) {
     if let pin = addressPin.record?.pin { return adopt(pin, &context) }
     guard addressPin.isAbsent else { return }
@@ -98,7 +99,8 @@ extension HostedAddress {
     }
   }
 
-  /// Another host may have taken over while kvnode was down, so the hook waits for confirmation.
+  /// Schedules an inherited pin's claim hook once the cluster confirms the pin. Until then, another
+  /// host may have taken the address over while kvnode was down.
   mutating func startDeferredClaimHook() {
     guard hooks.isClaimDeferred, !pinning.isInherited, let hold, hold.end == nil,
       let service = entry?.service
@@ -106,7 +108,7 @@ extension HostedAddress {
     hooks.addressClaimed(service, token: entry?.hold?.token ?? hold.term.number)
   }
 
-  /// Whether the parts that cannot change under a lease are as the table defines them.
+  /// Whether the unit and interface, which a lease cannot change, match the address's definition.
   private var matchesDefinition: Bool {
     unit?.definition.name == entry?.service.options.unit?.name
       && guarded?.channel.handshake.hello?.addresses[0].interface == entry?.service.interface
@@ -129,7 +131,7 @@ extension HostedAddress {
   }
 
   private mutating func checkPreviousHost(_ context: inout HostingContext) {
-    // A stopping node has no entry, which must not turn into a confirmation.
+    // A stopping node has no entry. Keep the check's state, or the pin would be reported as absent.
     guard let entry else { return }
     let isOwn = entry.hold?.pin != nil && entry.hold?.node == settings.node
     pinning.previousHost.update(pinned: isOwn ? entry.hold?.number : nil, isHeld: hold != nil)
@@ -184,7 +186,8 @@ extension HostedAddress {
       ?? (health.state == .healthy ? fallback : health.remark)
   }
 
-  /// Probes, whoever the table names as the holder, and then claims for as long as the request has.
+  /// Probes for another host that uses the address, even if the address table names a holder. If
+  /// none responds, claims the address until the request's deadline.
   private mutating func prepareForcedPin(
     _ request: PinProgress.Request, _ context: inout HostingContext
   ) {

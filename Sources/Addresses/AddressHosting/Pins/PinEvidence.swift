@@ -1,8 +1,8 @@
 internal import Determinism
 internal import GuardProtocol
 
-/// What one channel has shown of its pin. Only this kvnode requests pins, so the absence of one
-/// stays known after the channel closes.
+/// What vipguard or a unit's supervisor has reported about a pin. Only this kvnode requests pins,
+/// so a confirmed absence stays valid after the channel closes.
 struct PinEvidence: Sendable {
   private(set) var isKnown = false
   /// The pin that the open channel has reported.

@@ -17,14 +17,14 @@ struct PinProgress: Sendable {
   }
 
   var request: Request?
-  /// The results of requests, which are reported after the state that they led to.
+  /// The failure of each finished request, or nil for success. Reported after the new pin state.
   var results: [String?] = []
   /// The deadline of the lease that is to replace the pin.
   var unpinUntil: Instant?
   /// Whether the pin is from an earlier kvnode and the replica has not confirmed it. Until it does,
   /// the address table may be an outdated one from the replay of the log.
   var isInherited = false
-  /// Until when vipguard keeps its load balancers if their backends are still unchecked.
+  /// Until this time, vipguard keeps its forwarding rules while the backends are still unchecked.
   var backendsDueBy: Instant?
   var reported = HostPin.unknown
   var previousHost = PreviousHostCheck()
@@ -47,7 +47,8 @@ struct PinProgress: Sendable {
     (marker, markTask) = (wanted, context.start(.markPinned(address, wanted)))
   }
 
-  /// A failure does not prevent the pin, because a full disk may be why the quorum is gone.
+  /// Handles the result of writing the marker. A failure is only logged and does not prevent the
+  /// pin, because a full disk may be why the quorum is gone.
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
     guard case .finished(let id, let failure) = event, id == markTask else { return }
     markTask = nil

@@ -22,7 +22,7 @@ struct AddressConflictDetector: Sendable {
   mutating func update(isAssigned: Bool, elsewhere: Bool, at now: Instant) {
     defer { isAssignedElsewhere = elsewhere }
     if isAssigned, state == .probing { return clear() }
-    // A member that saw the conflict too would give the address up within this time.
+    // Wait 2 s: if the conflict is real, a member that holds the address gives it up by then.
     if elsewhere != isAssignedElsewhere, state != .clear { nextDeadline = now + .seconds(2) }
   }
 

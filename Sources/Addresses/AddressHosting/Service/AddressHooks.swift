@@ -76,7 +76,7 @@ struct AddressHooks: Sendable {
     guard let hook = marker.assignment else { return }
     wanted = hook
     schedule.claimed(hook.fencingToken)
-    // Otherwise the claim had not started, because the previous assignment's hooks were running.
+    // If these differ, this hook's `claim` never ran: an earlier assignment's hooks were running.
     guard claimed == hook else { return }
     isReleaseDue = false
     let failure = hasClaimSucceeded ? nil : "the claim hook had not succeeded when kvnode stopped"

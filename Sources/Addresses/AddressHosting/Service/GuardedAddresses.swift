@@ -28,9 +28,9 @@ struct GuardedAddresses: Sendable {
   var channel: GuardClient
   var conflicts = AddressConflictDetector()
   private var wanted: Wanted
-  /// The address whose conflict rejected a claim. The result of a detection names none.
+  /// The address whose conflict rejected a claim. Nil after a probe, whose result names no address.
   private var rejectedAddress: IPAddress?
-  /// The violation of the initial addresses, which keeps the channel closed.
+  /// Set if an initial address is outside the allowed networks. The channel then stays closed.
   private let violation: String?
   private var forwarding: [PortForwardingRule] = []
   /// When vipguard was told that there is a load balancer. Older observations do not cover it.
@@ -42,7 +42,8 @@ struct GuardedAddresses: Sendable {
     violation = wanted.violation
   }
 
-  /// Sets the group. A held channel follows without an interruption; any other must be replaced.
+  /// Sets the wanted address group. While the addresses are held, it is applied without an
+  /// interruption. Otherwise the caller must replace this value once `isOutdated` is true.
   mutating func configure(_ service: ServiceAddress, _ settings: ServiceAddressHost.Settings) {
     wanted = Wanted(service, settings)
   }
@@ -59,8 +60,8 @@ struct GuardedAddresses: Sendable {
   var isOutsideNetworks: Bool { violation != nil }
   var isConfirmed: Bool { channel.uses(wanted.hello) }
 
-  /// Why the holder keeps its earlier group. This evicts no holder, because the next one
-  /// would probably fail too, and then serve none of the addresses.
+  /// Why a change of the address group has not been applied. The health is `unknown`, which evicts
+  /// no holder: the next one would probably fail too, and then serve none of the addresses.
   var regroupingProblem: ServiceHealth? {
     if let violation = wanted.violation { return ServiceHealth(.unknown, violation) }
     // A pin keeps its group, but a node that is catching up applies earlier definitions.

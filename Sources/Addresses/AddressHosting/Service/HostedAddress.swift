@@ -13,7 +13,7 @@ struct HostedAddress: Sendable {
   struct Hold: Sendable {
     var term: Term
     let service: ServiceAddress
-    /// The fencing token for hooks, unless that is `term`, as below feature level 7.
+    /// The fencing token for hooks. If nil, as below feature level 7, they get `term` instead.
     let token: UInt64?
     /// Whether vipguard has confirmed the claim, and not yet its end.
     var hasAddress = false
@@ -44,8 +44,8 @@ struct HostedAddress: Sendable {
   var pinning: PinProgress
   /// The latest pin that was forced on this host with a fencing token.
   var forcedPin: (term: Term, token: UInt64)?
-  /// A failure that only another attempt could disprove. It counts for a while, so that the leader
-  /// tries another host first.
+  /// A failure to claim the address or run its unit, which no check can clear. It is reported as
+  /// this host's health until `until`, so that the leader tries another host first.
   private var penalty: (health: ServiceHealth, until: Instant)?
   private var transientRejections = 0
   private var reconciledAt = Instant(nanoseconds: 0)
@@ -136,7 +136,7 @@ struct HostedAddress: Sendable {
     case .forcePin(let number, let token):
       requestPin(Term(number), isForced: true, token: token, at: context.now)
     case .unpin(let number, let until): requestUnpin(to: Term(number), until: until, &context)
-    // The number of a pin may be changing.
+    // Release a pin whatever `number` is, because its assignment number may be changing.
     case .release(let number) where isPinned:
       if hold?.end != .guardGone { hold?.end = .released(number) }
     case .release(let number):
@@ -146,7 +146,8 @@ struct HostedAddress: Sendable {
     }
   }
 
-  /// A release is planned if the address will move, and its lease outlasts the drain.
+  /// Lets open requests finish before a release, if the address is moving to another node and its
+  /// lease outlasts that wait.
   private mutating func beginDrain(_ context: inout HostingContext) {
     let end = context.now + Limits.serviceDrainTime
     guard entry != nil, let channel = guarded?.channel, case .holding = channel.phase,
@@ -167,20 +168,22 @@ struct HostedAddress: Sendable {
       if readiness.state != .unable { countRejection(readiness.remark, at: context.now) }
       return context.report(.service(address, .refused(term.number)))
     }
-    // An assignment that resumes after a forced pin must not bring its older token back.
+    // Keep fencing tokens increasing if an assignment from before a forced pin resumes.
     let token = forcedPin.flatMap { term <= $0.term ? $0.token + 1 : nil } ?? entry?.hold?.token
     (hold, penalty) = (Hold(term: term, service: service, token: token), nil)
     registerNotice(&context)
     guarded?.channel.claim(term, until: until, &context)
   }
 
-  /// vipguard cannot confirm that a unit has stopped, so it gets no notice while there is one.
+  /// Registers the release notice that vipguard sends to the peers if kvnode dies. An address with
+  /// a systemd unit gets none, because vipguard cannot confirm that the unit has stopped.
   func registerNotice(_ context: inout HostingContext) {
     guard let hold, !hold.isPinned, pinning.request?.isForced != true, unit == nil else { return }
     guarded?.channel.register(.assignment(hold.term.number), &context)
   }
 
-  /// Whether the event only repeats good news, soon after a reconciliation. Most events at rest do.
+  /// Whether the event can skip reconciliation: it repeats a true condition of a healthy address
+  /// that was reconciled recently. Most events in a steady state do.
   func isRoutine(_ event: HostingEvent, at now: Instant) -> Bool {
     guard now < reconciledAt + Limits.reconcileIntervalAtRest, reportedHealth?.state == .healthy
     else { return false }
@@ -191,8 +194,8 @@ struct HostedAddress: Sendable {
     if case .peersChanged = event { return registerNotice(&context) }
     let wasUnusable = isAwaitingHandover(at: context.now)
     if let change = guarded?.handle(event, &context) { apply(change, &context) }
-    // Other software has just removed the address here. A move to this node says that none of its
-    // other hosts will take over, so the address need not be silent for seconds first.
+    // Other software has just removed the address from this host. The requested move to this node
+    // implies that no other host of that software will take over, so skip the conflict probes.
     if wasUnusable, guarded?.channel.condition(.addressUsable, at: context.now).status == .isTrue {
       guarded?.conflicts.clear()
     }
@@ -238,7 +241,8 @@ struct HostedAddress: Sendable {
     }
   }
 
-  /// The leader evicts no holder for unknown health, so claims that keep failing must say more.
+  /// Counts a transient claim rejection. Too many make this host report `unable`, because the
+  /// leader does not reassign an address for `unknown` health.
   private mutating func countRejection(_ reason: String, at now: Instant) {
     transientRejections += 1
     guard transientRejections >= Limits.maxTransientRejections else { return }
@@ -364,8 +368,8 @@ struct HostedAddress: Sendable {
     reconcileUnit(&context)
   }
 
-  /// The replica has stopped and reports nothing more. So the unit stops first, and closing the
-  /// channel then makes vipguard send the release notice.
+  /// Releases the address when the node stops. The replica can no longer report the release, so
+  /// this stops the unit and then closes the channel, which makes vipguard send the release notice.
   private mutating func shutDown(_ context: inout HostingContext) {
     guard !isPinned, !isAwaitingPinReport else { return leavePin(&context) }
     unit?.stop(&context)
@@ -397,7 +401,7 @@ struct HostedAddress: Sendable {
   private func health(at now: Instant) -> ServiceHealth {
     var summary = readiness(at: now)
     if summary.health.state == .unknown, hold == nil {
-      // Not `failing`: the leader falls back on such a node, and this one cannot claim yet.
+      // Report `unable`: the leader may still pick a `failing` node, but this one cannot claim yet.
       summary.add(hooks.setupFailure.map { ServiceHealth(.unable, $0) })
     } else {
       summary.add(penalty?.health)

@@ -6,7 +6,7 @@ internal import RaftTypes
 
 /// Runs an address's systemd unit through its supervisor, and knows whether it may still run.
 struct ManagedUnit: Sendable {
-  /// While the stop timeout changes, this has the longer one.
+  /// The unit's name and stop timeout. While the timeout is changing, the longer one applies.
   private(set) var definition: ManagedSystemdUnit
   private var wanted: GuardHello
   private var channel: GuardClient
@@ -16,7 +16,7 @@ struct ManagedUnit: Sendable {
   /// When the supervisor was first asked to stop whatever ran before.
   private var controlledSince: Instant?
   private var hasConfirmedStop = false
-  /// The last report of processes outside a lease. Silence does not clear it.
+  /// The supervisor's last report of processes that run without a lease. It does not expire.
   private var survivors: String?
   /// Why the unit ended under the current lease.
   private(set) var failure: String?
@@ -30,7 +30,7 @@ struct ManagedUnit: Sendable {
     finder = PeriodicTask(.findUnit(definition.name), every: Limits.fileCheckInterval)
   }
 
-  /// The supervisor reads only the lifetime, as the stop timeout.
+  /// Builds the supervisor's handshake, whose `lifetimeSeconds` carries the unit's stop timeout.
   private static func hello(
     _ definition: ManagedSystemdUnit, at address: IPAddress, _ settings: ServiceAddressHost.Settings
   ) -> GuardHello {
@@ -39,7 +39,8 @@ struct ManagedUnit: Sendable {
       lifetimeSeconds: GuardHello.lifetime(clamping: UInt64(definition.stopSeconds)))
   }
 
-  /// Sets the stop timeout. A running unit follows without a restart; any other must be replaced.
+  /// Applies a new stop timeout without restarting the unit. Ignores a definition that names a
+  /// different unit; the caller must then replace this value.
   mutating func configure(
     _ new: ManagedSystemdUnit?, at address: IPAddress, _ settings: ServiceAddressHost.Settings
   ) {
@@ -90,7 +91,9 @@ struct ManagedUnit: Sendable {
 
   func hasStopped(at now: Instant) -> Bool { survivors == nil && isPastKillDeadline(at: now) }
 
-  /// - Parameter isFirstTakeover: the unit may then run without a lease, so no deadline ends it.
+  /// Whether the unit may still be running here, so that no other host may start it yet.
+  /// - Parameter isFirstTakeover: whether the address has never had a holder. The unit may then be
+  ///   running without a lease, so no deadline ends it.
   func blocksTakeover(isFirstTakeover: Bool, at now: Instant) -> Bool {
     if survivors != nil || channel.term == nil && !hasStopped(at: now) { return true }
     guard !hasConfirmedStop, !isForbidden else { return false }
@@ -166,7 +169,7 @@ struct ManagedUnit: Sendable {
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
     if case .finished(let id, let failure) = event, finder.finish(id, &context) {
       isForbidden = failure != nil
-      // Root has taken the unit back, and no supervisor will report on it again.
+      // Root no longer allows the unit, so no supervisor will ever clear `survivors`.
       if isForbidden { survivors = nil }
     }
     if let change = channel.handle(event, &context) { apply(change) }

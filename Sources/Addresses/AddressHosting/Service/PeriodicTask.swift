@@ -19,7 +19,7 @@ struct PeriodicTask: Sendable {
     guard context.now >= nextDeadline else { return false }
     guard running == nil else {
       cancel(&context)
-      // Clients are sent to a silent backend until `fall` is reached, so the wait counts too.
+      // Count the timeout toward the interval, because clients reach the backend until it is down.
       if case .checkBackend = task, let timeout {
         nextDeadline = context.now + nextDeadline.since(context.now + timeout)
         reconcile(&context)

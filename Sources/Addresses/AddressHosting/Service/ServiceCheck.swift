@@ -22,7 +22,7 @@ struct ServiceCheck: Sendable {
   /// Nil while no check runs.
   var health: ServiceHealth? {
     guard var health = monitor?.health else { return nil }
-    // A host cannot tell a wrong check from a broken unit, so it does not delay the failover.
+    // Only add a hint. A wrong check looks like a broken unit, so the failover must not wait.
     if history.hasFailed, !history.hasPassed {
       health.remark += "; the check has never passed on this host: verify --check and --start-grace"
     }

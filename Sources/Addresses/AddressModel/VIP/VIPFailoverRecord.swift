@@ -7,7 +7,7 @@ package struct VIPFailoverRecord: BinaryCoded, Hashable, Sendable {
   /// The time from the previous holder's last message to the acquisition of the address.
   package let downtime: TimeSpan
 
-  /// Follows the codes of `VIPClaimEvent`, which uses the same kind of log entry.
+  /// The wire tag. It follows those of `VIPClaimEvent`, which uses the same kind of log entry.
   private static let code: UInt8 = 3
 
   package init(downtime: TimeSpan) { self.downtime = downtime }

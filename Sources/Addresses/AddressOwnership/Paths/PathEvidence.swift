@@ -4,8 +4,8 @@ internal import RaftTypes
 
 /// The members' latest probes of one address, and what follows from them for this node.
 ///
-/// Reporting is eager and acting is reluctant: one round of probes shows an outage, but this node
-/// gives way only after a second round, or by comparison with a member that is known to do better.
+/// One round of failed probes is enough to report an outage. This node gives up the address only
+/// after a second round, or if another member is known to have better connectivity.
 struct PathEvidence: Sendable {
   private struct Record: Sendable {
     let report: PathReport
@@ -27,7 +27,8 @@ struct PathEvidence: Sendable {
   /// The paths that worked from this node while another held the address. The former holder has
   /// never probed them, and in a pair it is the only prober.
   private var worked: [String] = []
-  /// Nil while this node does not serve. Probes that end sooner may have begun before it did.
+  /// From when failed probes count against this node as the holder; one that ends sooner may have
+  /// begun before the node served the address. Nil while the node does not serve it.
   private var settledAt: Instant?
   private var downSince: Instant?
   /// The outage for which this node wants to give up the address.
@@ -67,7 +68,8 @@ struct PathEvidence: Sendable {
   /// The assignment that was probed, or nil if it has changed since.
   mutating func endProbe() -> UInt64? { probedUntil.take().map { _ in subject.assignment } }
 
-  /// Returns whether the report needs a judgment. A new problem makes this node probe at once.
+  /// Stores a member's report, and returns whether it shows a problem for `judge` to evaluate. A
+  /// new problem makes this node probe at once.
   mutating func record(_ report: PathReport, from sender: NodeID, at now: Instant) -> Bool {
     let old = records[sender]
     func since(_ value: KeyPath<PathReport, Bool>, _ start: KeyPath<Record, Instant>) -> Instant {
@@ -95,7 +97,7 @@ struct PathEvidence: Sendable {
 
   mutating func judge(period: TimeSpan, at now: Instant) -> (verdict: PathVerdict?, isSuspect: Bool)
   {
-    // A pass expires sooner, or that of a member that has since died would hide an outage.
+    // Successes expire sooner than failures, so that a dead member's cannot hide an outage.
     records.removeAll {
       now >= $1.at + period * ($1.report.failures.isEmpty ? 1 : 2) + Limits.probeSlack
     }
@@ -168,7 +170,8 @@ struct PathEvidence: Sendable {
     )
   }
 
-  /// Set if another member has had its gateway throughout two of this node's probes that failed.
+  /// Describes the loss of this node's gateway, if two of its probes found none while another
+  /// member still reached its own.
   private var lostGateway: String? {
     guard hadGateway, let own = records[node], !own.report.hasGateway, own.at > own.gatewaySince
     else { return nil }

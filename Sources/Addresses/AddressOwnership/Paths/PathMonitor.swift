@@ -3,8 +3,9 @@ package import Determinism
 package import NetworkTypes
 package import RaftTypes
 
-/// Schedules this node's probes of the VIP and the service addresses within one budget, and judges
-/// this node by all members' results (decision 86). None of it bears on safety.
+/// Schedules this node's probes of the VIP and the service addresses within one rate limit, and
+/// decides from all members' results whether this node is fit to hold each (decision 86). Probes
+/// affect only placement and status, never the guarantee of a single holder.
 package struct PathMonitor: Sendable {
   package struct Subject: Hashable, Sendable {
     package var holder: NodeID?
@@ -115,7 +116,7 @@ package struct PathMonitor: Sendable {
   /// Updates `verdicts`, and returns whether they have changed.
   package mutating func judge(at now: Instant) -> Bool {
     guard now >= nextJudgment else { return false }
-    // Late timers add up over a long round.
+    // The time to probe every address once, plus an eighth for timers that fire late.
     let round = max(period, restSpacing * UInt64(paths.count + paths.count / 8))
     var found = SortedMap<IPAddress, PathVerdict>()
     suspects = suspects.filter { address in

@@ -1,8 +1,8 @@
 internal import ClientProtocol
 
-/// What the members' probes say about one address on this node. Each case has its evidence.
+/// What the members' probes say about one address on this node, with the reason for operators.
 package enum PathVerdict: Hashable, Sendable {
-  /// This node holds the address, and a path to it has never worked. That moves nothing.
+  /// This node holds the address, and a path to it has never worked. The address is not moved.
   case unverified(String)
   /// This node holds the address, and clients are not served. A move is not known to help.
   case down(String)

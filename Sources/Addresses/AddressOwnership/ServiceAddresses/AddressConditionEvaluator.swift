@@ -52,7 +52,7 @@ struct AddressConditionEvaluator {
       condition.problem = "is down on its holder, node \(hold.node.number) (\(health.remark))"
     case .unknown:
       condition.state = .unknown
-      // Standbys do not probe a held group, so they would meet its conflict only when claiming.
+      // Standbys do not probe a held group for conflicts, so they may fail to claim it too.
       if health.isReconfiguring { condition.standbys = [] }
       condition.problem =
         "is in an unknown state on its holder, node \(hold.node.number) (\(health.remark))"

@@ -4,8 +4,8 @@ internal import RaftTypes
 
 /// Determines how long a stopping node waits for other nodes to take over its service addresses.
 ///
-/// The leader stops renewing an assignment as soon as it has a successor. One that it keeps
-/// renewing therefore has none.
+/// The leader stops renewing an assignment as soon as another node can take the address. If it
+/// keeps renewing one, no node can, and waiting is pointless.
 package struct AddressHandover: Hashable, Sendable {
   private let node: NodeID
   private let runID: UInt64
@@ -13,7 +13,7 @@ package struct AddressHandover: Hashable, Sendable {
   /// This node's assignments, except pinned ones.
   private var remaining: [UInt64] = []
   private var hasUnit = false
-  /// Since when the leader has renewed all of them.
+  /// Since when every response of the leader has renewed all assignments in `remaining`.
   private var renewedSince: Instant?
   private var respondedAt: Instant
 
@@ -21,7 +21,8 @@ package struct AddressHandover: Hashable, Sendable {
     (self.node, self.runID, self.times, self.respondedAt) = (node, runID, times, respondedAt)
   }
 
-  /// Covers the units' stop, a release that ends only by expiry, and the leader's pacing.
+  /// The longest wait for a handover. It allows for stopping the units, for a lease that must
+  /// expire because its release fails, and for the leader's limit on concurrent moves.
   package static func timeout(for entries: [ServiceAddressEntry], _ times: ServiceAddressTiming)
     -> TimeSpan
   {

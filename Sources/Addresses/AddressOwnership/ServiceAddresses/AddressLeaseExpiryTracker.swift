@@ -21,6 +21,7 @@ struct AddressLeaseExpiryTracker: Hashable, Sendable {
   private var electedAt = Instant(nanoseconds: 0)
   /// When each assignment was last renewed in this term.
   private var renewedAt = SortedMap<UInt64, Instant>()
+  /// The assignments that this leader no longer renews.
   private var closed: [UInt64] = []
   private var released: [UInt64] = []
 

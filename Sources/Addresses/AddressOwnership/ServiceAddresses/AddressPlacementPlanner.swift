@@ -143,7 +143,8 @@ struct AddressPlacementPlanner {
       let isHealthy = state(of: holder, for: service.address) == .healthy
       return best(for: service).map { ($0, isHealthy ? .requested : .unhealthy) }
     }
-    // No node ranks before the preferred one, and ranking is most of a pass's cost at rest.
+    // Skip the costly ranking: no node can outrank a holder that is listed first and has no other
+    // address of this service.
     if service.nodes.first == holder, occupancy[holder]?.count(named: service.name) == 1 {
       return nil
     }

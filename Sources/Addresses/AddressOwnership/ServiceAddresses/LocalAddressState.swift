@@ -51,14 +51,15 @@ struct LocalAddressState: Hashable, Sendable {
   /// Whether vipguard exited during the current assignment. This node then never acquires the
   /// address again under it, because vipguard may have told the peers that it was released.
   private var isOrphaned = false
-  /// The assignment that vipguard left behind, until its end is reported. It need not be `number`.
+  /// The assignment that was active when vipguard exited, until it is reported as ended at
+  /// `orphanEnd`. It may differ from `number`.
   private var orphan: UInt64?
   private var orphanEnd = Instant(nanoseconds: 0)
   /// Ended assignments not yet collected by `takeEnded`.
   private(set) var ended: [UInt64] = []
   var pin = LocalPinState()
-  /// Whether the hold's number comes from a forced or inherited pin. It may equal the number of
-  /// another node's assignment, so it must never be reported as released.
+  /// Whether the ID in `phase` comes from a forced pin or an earlier process's pin. It may equal
+  /// the ID of another node's assignment, so it must never be reported as released.
   private var hasForeignNumber = false
 
   var isHolding: Bool { if case .holding = phase { true } else { false } }
@@ -142,7 +143,8 @@ struct LocalAddressState: Hashable, Sendable {
     if wasForcing, !pin.mayExist { phase = .free }
   }
 
-  /// Nil while the host still has the address, or has not said that it has no pin.
+  /// Returns the action that forces a pin. Nil while the host still has the address, or has not
+  /// confirmed that it has no pin.
   mutating func forcePin(_ number: UInt64, token: UInt64?) -> AddressLeaseAction? {
     guard phase == .free, pin.reported == .absent else { return nil }
     pin.force(number, token: token)

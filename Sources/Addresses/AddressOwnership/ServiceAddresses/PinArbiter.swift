@@ -41,15 +41,17 @@ struct PinArbiter {
     else { return .wait }
     let report = received.report
     guard found != .unknown else {
-      // The holder's probe may have found the rival. A new assignment makes it probe again.
+      // The holder's conflict probe may have found the rival's pin, which is now gone. A new
+      // assignment makes the holder probe again.
       guard let rival, rival.assignment == hold.number, pin(of: address, on: rival.node) == .absent,
         received.state(for: address, at: now) == .unable
       else { return .wait }
       return .adopt(
         assignment(to: hold.node, report), isForced: false, awaitsLease: !isRenewed(hold))
     }
-    // A holder that has not applied the request to unpin may be about to pin. A restarted one
-    // probes for its previous host only once it has applied the pin and its assignment.
+    // Trust "no pin" only from a holder that has applied the pin's latest change and its
+    // assignment. Before that, it may be about to pin or, after a restart, not have probed for its
+    // previous host.
     let isCurrent = report.appliedIndex >= max(committed.index, LogIndex(hold.number))
     guard found != .absent || isCurrent else { return .wait }
     guard isRenewed(hold), !subleases.isClosed(hold.number) else {
@@ -70,7 +72,8 @@ struct PinArbiter {
     switch pin(of: entry.service.address, on: hold.node) {
     case .present: return false
     case .absent: return true
-    // The operator confirmed that the host was off, which says nothing about a later pin.
+    // The operator forced the pin on confirming that the holder's host was off. That overrides only
+    // a pin that was committed earlier.
     case .unknown: return max(hold.number, committed.index.number) <= record.number
     }
   }
@@ -82,7 +85,8 @@ struct PinArbiter {
 
   /// Whether a member could have forced a pin that it has not reported yet.
   func mayHaveUnreportedPin(_ entry: ServiceAddressEntry, _ cluster: AddressClusterView) -> Bool {
-    // These show that the holder's host was not off, or that the wait has already taken place.
+    // No pin was forced if the holder is alive or has released the address. If the assignment is
+    // newer than the outage, its leader has already waited for reports of pins.
     if let hold = entry.hold,
       isRenewed(hold) || subleases.isReleased(hold.number)
         || hold.number > cluster.firstLeader?.precedingIndex.number ?? 0

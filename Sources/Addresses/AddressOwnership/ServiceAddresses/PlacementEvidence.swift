@@ -3,7 +3,8 @@ internal import Determinism
 internal import NetworkTypes
 internal import RaftTypes
 
-/// Adjusts the nodes' reported health so that the planner compares like with like.
+/// Adjusts the nodes' reported health before placement, so that no address moves merely because one
+/// node noticed a change before another.
 struct PlacementEvidence: Hashable, Sendable {
   private struct Change: Hashable, Sendable {
     let index: LogIndex

@@ -53,9 +53,11 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   private var states = SortedMap<IPAddress, LocalAddressState>()
   /// The addresses in the replicated address table.
   private var known = SortedMap<IPAddress, KnownAddress>()
-  /// The applied log index at the previous report, by which the host has seen that table.
+  /// The applied log index at the previous report. The next report carries this index, because the
+  /// host's health reflects the address table only after that delay.
   private var reportedIndex = LogIndex.zero
-  /// False if this node holds no addresses. It then only says so, for the takeover of units.
+  /// False if this node never holds addresses. It still reports that, so that the leader does not
+  /// wait for it to confirm that a unit is stopped.
   private let servesAddresses: Bool
   private var isLeaving = false
   private var health = SortedMap<IPAddress, ServiceHealth>()
@@ -177,7 +179,8 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       var current = reportedHealth(found, of: address)
       if let verdict = paths[address] { current = verdict.applied(to: current) }
       current.warning = nil
-      // The node cannot tell which address it fails to claim, and could claim no other either.
+      // A node that lags behind the log cannot tell which address it was assigned, so it reports
+      // every address that it does not hold as failing.
       if isLagging, current.state == .healthy, states[address]?.isHolding != true {
         (current.state, current.remark) = (.failing, "the node has not caught up with the log")
       }

@@ -21,6 +21,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   private var proposals = SortedMap<IPAddress, PendingAssignment>()
   /// When each unassigned address began waiting for the candidates' first health results.
   private var unassignedSince = SortedMap<IPAddress, Instant>()
+  /// For each pinned address, another member that reported a pin of its own.
   private var rivals = SortedMap<IPAddress, PinArbiter.Rival>()
   private var downtimes = AddressDowntimeTracker()
   private var evidence = PlacementEvidence()
@@ -330,7 +331,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     if !assignment.isRevoked, !hasEnded(assignment),
       reports[assignment.node]?.state(for: address, at: now) == .healthy
     {
-      // A unit does not queue, because in a reboot systemd has already begun to stop it.
+      // Moves of units ignore `moveBudget`: in a reboot, systemd is already stopping them.
       let hasUnit = entry.service.options.unit != nil
       guard next == nil || !cluster.isLeaderYielding && (hasUnit || moveBudget > 0) else {
         scheduleWakeup(at: now + times.interval, after: now)

@@ -30,10 +30,12 @@ struct UnitTakeoverTracker: Hashable, Sendable {
     var lastStart: LogTime?
   }
 
+  /// Processes of a unit that a node has reported as running outside a lease.
   private struct Survivors: Hashable, Sendable {
     let runID: UInt64
     let remark: String
-    /// A node that falls silent is given as long as a silent holder.
+    /// When the leader stops waiting for a node that no longer reports: after its lease and the
+    /// unit's stop timeout, as for a holder.
     let until: Instant
   }
 
@@ -106,7 +108,7 @@ struct UnitTakeoverTracker: Hashable, Sendable {
         return .confirmation(from: node, of: unit, survivors.remark)
       }
       guard let first = record.first else {
-        // The node may have reported survivors to the previous leader.
+        // The node may have told the previous leader that the unit still has processes there.
         let isPending = reports[node] == nil && now < electedAt + times.sublease
         return isPending
           ? Wait(node: node, reason: "waiting for node \(node.number) to report") : nil

@@ -59,7 +59,8 @@ package struct VIPOwnershipStateMachine: Hashable, Sendable {
   // A lease renewal is ignored if its deadline is before this instant, because such a renewal is
   // based on heartbeats sent before the most recent process pause.
   private var minLeaseDeadline = Instant(nanoseconds: 0)
-  /// Whether a lapse of the lease may be a pause. Clearing it ends a pause.
+  /// Whether the host may keep the VIP's connections for a while after the lease lapses (a pause),
+  /// instead of resetting them. Setting this to false ends a pause.
   package var mayPause = false
   /// When the current pause becomes a release.
   private var pauseEnd = Instant.distantFuture

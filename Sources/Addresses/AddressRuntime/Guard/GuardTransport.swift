@@ -46,7 +46,7 @@ final class GuardTransport {
   }
 
   func send(_ request: GuardRequest, on channel: UInt32) {
-    // The holder repeats its flow copy, whereas a full queue would delay renewals or end the link.
+    // Drop flow chunks under congestion. They are resent, and a full queue would delay renewals.
     if case .flows = request, channels[channel]?.socket.isCongested == true { return }
     channels[channel]?.unsent.append(.init(request, on: channel))
   }

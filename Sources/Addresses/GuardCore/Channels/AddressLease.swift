@@ -9,7 +9,7 @@ final class AddressLease {
   var until: Instant
   /// While this is set, `until` is the distant future, and only kvnode can end the lease.
   var pin: GuardPin?
-  /// What the next guard would find.
+  /// The pin record on disk, which a restarted vipguard would adopt.
   var storedPin: PinRecord?
   /// Whether a dead guard's load balancers may still be serving the pinned addresses.
   var isInherited = false
@@ -27,14 +27,15 @@ final class AddressLease {
   var awaitsForwarding = false
   /// The claim, while its reply waits for the fence to open.
   var unconfirmed: GuardChannel.Claim?
-  /// The chunks of the flow copy that the kernel does not have yet.
+  /// The encoded chunks of the previous holder's connections that remain to be restored.
   var unrestored: ArraySlice<[UInt8]> = []
   var restoreDeadline = Instant.distantFuture
-  /// Whether the lease has forwarded without a break since the latest scan began.
+  /// Whether the load balancers have forwarded without a break since the latest connection scan
+  /// began. Otherwise the scan's result is incomplete, and is not sent.
   var isInScan = false
   /// The counts from the latest scan, and when it began.
   var traffic: (backends: [BackendObservation], at: Instant)?
-  /// How many scans in a row have found nothing to copy.
+  /// How many connection scans in a row have found nothing to copy to the standbys.
   var emptyCopies = 0
   /// The addresses for which the kernel may track translated flows.
   var translated: [IPAddress] = []

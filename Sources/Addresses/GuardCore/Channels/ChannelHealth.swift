@@ -15,7 +15,7 @@ struct ChannelHealth {
   /// A repair that failed or was abandoned. It expires, so that the host heals by itself.
   var suspension: (reason: String, until: Instant)?
   var addressRepairs = Limits.addressRepairs
-  /// Nil until it has been checked with the present load balancer.
+  /// The `trafficPasses` condition. Nil until it has been checked with the current load balancers.
   var traffic: HostCondition?
   /// One list for each rule, from the latest check that succeeded.
   var backends: [[BackendObservation]] = []

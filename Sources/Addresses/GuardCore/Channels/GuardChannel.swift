@@ -21,7 +21,7 @@ final class GuardChannel {
     var until: Instant
     /// Whether a renewal arrived, which is confirmed together with the claim.
     var isRenewed = false
-    /// Whether the term is exempt from the order of claims.
+    /// Whether the claim is for a forced pin, whose term is not compared with earlier claims.
     var isForced = false
   }
 
@@ -46,6 +46,7 @@ final class GuardChannel {
   var isFenced = false
   /// When the latest conflict probe was sent, unless it has been answered or used by a claim.
   var probedAt: Instant?
+  /// The progress of RFC 5227 conflict detection. Nil unless it is running.
   var detection: (probesLeft: Int, next: Instant)?
   /// The load balancers that kvnode wants while the addresses are held.
   var forwarding: [PortForwardingRule] = []

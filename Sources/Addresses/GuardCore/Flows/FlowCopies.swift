@@ -2,8 +2,9 @@ import Determinism
 import GuardProtocol
 import NetworkTypes
 
-/// The latest complete flow copy of each address, from another holder or from this guard. Copies
-/// outlive channels, and so a restart of kvnode. They stay encoded, which takes far less memory.
+/// The latest complete flow copy of each address: the connections whose backend a new holder could
+/// not compute from the hash. Copies outlive channels, and thus a restart of kvnode. They stay
+/// encoded, which takes far less memory.
 struct FlowCopies {
   private struct Copy {
     let id: UInt64

@@ -6,9 +6,9 @@ struct ScanSchedule {
   private(set) var beganAt = Instant.immediately
   private var periodicAt = Instant.distantFuture
   private var isRequested = false
-  /// Set during a pass.
+  /// When the next step of the current scan is due. Nil between scans.
   private var stepAt: Instant?
-  /// When the work done so far is within the budget again.
+  /// When the pause ends that keeps scanning within its share of the time.
   private var repaidAt = Instant.immediately
 
   var isInPass: Bool { stepAt != nil }

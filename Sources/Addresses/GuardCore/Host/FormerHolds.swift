@@ -2,10 +2,11 @@ import Determinism
 import NetworkTypes
 
 /// The addresses that this host has held, and to which a client's stale neighbor entry may still
-/// lead. They keep the light fence, or another program's DNAT could serve that client.
+/// lead. They keep a basic fence (see `AddressRules.isFullFence`), or another program's DNAT could
+/// serve that client.
 struct FormerHolds {
   private struct Record {
-    /// The first and the latest of another host's uninterrupted claims.
+    /// The period for which another host has used the address without a long gap, by ARP or NDP.
     var claims: ClosedRange<Instant>?
     var hadChannelAt: Instant
   }

@@ -30,6 +30,7 @@ final class InstalledRules {
   var tier: GuardFencingTier { if case .absent(let tier) = state { tier } else { .fence } }
   var isAbsent: Bool { if case .absent = state { true } else { false } }
   var failure: String? { if case .failed(let reason, _) = state { reason } else { nil } }
+  /// Why the rules could not be verified, if the latest query failed.
   var doubt: String? { if case .unverified(let reason) = state { reason } else { nil } }
   private var isInstalled: Bool { state == .intact || doubt != nil }
 
@@ -56,7 +57,8 @@ final class InstalledRules {
   /// Replaces all rules, which closes every fence.
   func rewrite(_ rules: [AddressRules]) throws(HostNetworkError) {
     do throws(HostNetworkError) { try kernel.install(rules, replacing: true) } catch {
-      // Once kvnode has been promised a fence, its peers no longer wait for an address's lifetime.
+      // Never fall back once a fence was reported: peers then do not wait for the address to
+      // expire.
       guard error.isUnsupported, !wasEverInstalled else { throw error }
       state = .absent(.lifetimeOnly(error.description))
       return

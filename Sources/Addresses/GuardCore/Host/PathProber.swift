@@ -14,7 +14,7 @@ struct PathProber {
     var targets: [Neighbor] = []
     var hasRoute = false
     var gateway: Neighbor?
-    /// Other hosts on the link, which show whether a silence is this host's own fault.
+    /// Other hosts on the link. If they do not answer either, this host is the one that is cut off.
     var witnesses: [Neighbor] = []
     var solicited: [IPAddress] = []
     var attempts = 0

@@ -61,7 +61,7 @@ struct ReleasedAddresses {
     return forget(address)
   }
 
-  /// Like `reclaim`, for an address that the lease has already added.
+  /// Like `reclaim`, but leaves the address on its interface, where the new lease has added it.
   mutating func forget(_ address: IPAddress) -> Bool {
     remainders.remove(address)?.hasFlows ?? false
   }
@@ -104,7 +104,7 @@ struct ReleasedAddresses {
         for (address, _) in tracked where isFenced { remainders[address]?.hasFlows = false }
       }
     } catch {
-      // Most kernels that cannot list connections track none, but one with a load balancer does.
+      // Without conntrack listing, assume that other programs have no flows. Our own stay pending.
       if error.isUnsupported { (delay, hasForeignFlows) = (Limits.repairPause, false) }
       if hasForeignFlows || tracked.contains(where: \.1.hasFlows) {
         log.writeOnce("a released address stays blocked for this host's containers: \(error)")

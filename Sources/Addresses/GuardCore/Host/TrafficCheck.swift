@@ -55,7 +55,7 @@ struct TrafficCheck {
     return nil
   }
 
-  /// What does not stop the traffic now, but can break it later.
+  /// A problem that does not stop the channel's traffic now, but can break it later.
   func warning(for channel: GuardChannel) throws(HostNetworkError) -> String? {
     guard channel.forwarding.contains(where: { !$0.isDirect && !$0.isUDP }),
       try queries.value(of: .looseTracking, on: nil) == 0
@@ -64,7 +64,7 @@ struct TrafficCheck {
       + "net.netfilter.nf_conntrack_tcp_loose to 1"
   }
 
-  /// One list for each rule that has targets, without their traffic.
+  /// Observes the backends: one list for each load balancer that has any, without traffic counts.
   func backends(of channel: GuardChannel) throws(HostNetworkError) -> [[BackendObservation]] {
     var lists: [[BackendObservation]] = []
     for rule in channel.forwarding where !rule.targets.isEmpty {

@@ -6,7 +6,7 @@ extension Limits {
   static let drainTimeout = TimeSpan.seconds(4)
   /// How long SYNs are held for a next holder. Clients have repeated theirs twice by then.
   static let successorTimeout = TimeSpan.seconds(3)
-  /// The same for an exiting guard, whose restart this delays.
+  /// Replaces `successorTimeout` when vipguard is exiting, because the wait delays its restart.
   static let successorTimeoutAtExit = TimeSpan.milliseconds(500)
   /// How long after the next holder's announcement SYNs are relayed. This covers those in flight,
   /// and those of a neighbor that sees only the second announcement.

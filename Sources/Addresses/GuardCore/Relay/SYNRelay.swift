@@ -26,7 +26,7 @@ struct SYNRelay {
   private let kernel: any HostNetwork
   private let log: GuardLogger
   private var handovers = SortedMap<IPAddress, Handover>()
-  /// How many more frames may be read.
+  /// How many more captured frames the current handovers may read.
   private var budget = 0
   /// What the kernel has been set to. Nil after a failure, which the next step retries.
   private var captured: [IPAddress]? = []
@@ -114,7 +114,7 @@ struct SYNRelay {
     }
   }
 
-  /// Does a bounded amount of work.
+  /// Reads and relays a bounded number of SYNs, and ends the handovers that are over.
   mutating func step() {
     let now = kernel.now()
     deadline = .distantFuture
@@ -159,7 +159,7 @@ struct SYNRelay {
     return batch.hasMore
   }
 
-  /// Returns whether SYNs remain that have somewhere to go.
+  /// Sends a batch of held SYNs. Returns whether more remain that need not wait for a next holder.
   private mutating func send(at now: Instant) -> Bool {
     var (left, hasUnsent) = (Limits.relayedSYNsPerStep, false)
     let (syns, log) = (kernel.syns, log)

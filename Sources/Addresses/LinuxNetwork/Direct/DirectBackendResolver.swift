@@ -8,7 +8,7 @@ package final class DirectBackendResolver {
   private struct Unresolved {
     var queriedAt: Instant
     var attemptedAt = Instant(nanoseconds: 0)
-    /// Stays true during later attempts.
+    /// Whether an attempt to resolve the backend has failed. It stays true during later attempts.
     var hasFailed = false
   }
 
@@ -22,8 +22,8 @@ package final class DirectBackendResolver {
 
   package init(_ addresses: InterfaceAddresses) { self.addresses = addresses }
 
-  /// Nil also before the first attempt to resolve the backend has ended. Forwarding does not wait
-  /// for that, because the kernel resolves a next hop on demand.
+  /// Why direct mode cannot reach the backend. Nil if it can, or if the first ARP or NDP lookup is
+  /// still pending: the kernel resolves a next hop on demand, so forwarding need not wait.
   package func problem(of backend: IPAddress, on link: (index: Int32, name: String))
     throws(NetworkError) -> String?
   {

@@ -11,7 +11,7 @@ import NetworkTypes
 /// A map from flows to marks would need no search. But nft 1.0.6 crashes on loading its IPv6 rules,
 /// and no version loads a saved map on top of one that has another value for the same key.
 extension DirectBalancer {
-  /// A chain refers only to later ones.
+  /// The chains of one load balancer. Each jumps only to chains that are listed after it.
   enum Chain: String, CaseIterable { case start, find, assign, close, hash, all }
 
   private static let syn = NFTablesExpression.anyTCPFlag(0x02)
@@ -121,7 +121,7 @@ extension DirectBalancer {
     batch.addRule(to: find, Self.finOrReset, flow(.member(of: flows)), [.go(to: close)])
     batch.addRule(
       to: close, flow(.update(closing)), remember(for: Limits.Direct.closingCountTime), [.accept])
-    // A set is full. The last ACK must not find the flow and restore its long timeout.
+    // Reached if a set is full. Forget the flow, or the last ACK would restore its long timeout.
     batch.addRule(to: close, flow(.delete(from: flows)), [.accept])
   }
 
@@ -142,8 +142,8 @@ extension DirectBalancer {
     batch.addRule(to: assign, [.accept])
   }
 
-  /// The element is created with the set's timeout. A saved element fails to load if it expires
-  /// later than the timeout with which it was created.
+  /// Records the packet's flow for `time`. The element is first created with the set's timeout,
+  /// because a saved element fails to load if it expires later than its original timeout.
   private func remember(for time: TimeSpan) -> [NFTablesExpression] {
     flow(.update(flows)) + flow(.update(flows, timeout: time))
   }

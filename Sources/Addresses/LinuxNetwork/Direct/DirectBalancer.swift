@@ -10,7 +10,7 @@ struct DirectBalancer {
     var emptyScans = 0
   }
 
-  /// Unique among those that this guard has ever installed.
+  /// Identifies the load balancer among all that this vipguard process has ever installed.
   let id: UInt32
   let address: IPAddress
   private(set) var rule: PortForwardingRule

@@ -7,8 +7,8 @@ final class DirectFlowScanner {
   private struct Progress {
     let balancer: DirectBalancer
     let targets: [UInt32: PortForwardingRule.Target]
-    /// The known overrides that have not been seen yet. A listing skips elements when others
-    /// expire meanwhile, so these are looked up singly.
+    /// The flows from the previous scan or a restore that this listing has not shown yet. A listing
+    /// skips elements when others expire meanwhile, so these are looked up one by one.
     var unconfirmed: Set<DirectFlow>
     var seen: Set<DirectFlow> = []
     var overridden: Set<DirectFlow> = []

@@ -1,6 +1,6 @@
 import NetworkTypes
 
-/// One guard's direct load balancers. The record changes only after a batch has been committed.
+/// One guard's load balancers in direct mode, as committed to the kernel.
 final class DirectRuleset {
   typealias Commit = (inout NFTablesBatch, _ operation: String) throws(NetworkError) -> Void
 

@@ -7,12 +7,12 @@ extension Limits {
     /// How long an idle flow is remembered. The first is IPVS's default, the second conntrack's.
     static let tcpTimeout = TimeSpan.seconds(900)
     static let udpTimeout = TimeSpan.seconds(30)
-    /// The same after a connection's first packet, and after its FIN. It outlasts three
-    /// retransmissions of a SYN.
+    /// How long a TCP flow is remembered after its first packet, and after its FIN. It outlasts
+    /// three retransmissions of a SYN.
     static let transientTimeout = TimeSpan.seconds(10)
     /// How long after its last packet a closing connection counts. A half-closed one may be in use.
     static let closingCountTime = TimeSpan.seconds(1)
-    /// Removed backends that keep their connections, enough to replace all backends at once.
+    /// The most removed backends that keep their connections: enough to replace all at once.
     static let removedBackends = 65
     /// Scans that must find no flow to a removed backend before it is forgotten. One can miss some.
     static let emptyScans = 3

@@ -24,7 +24,8 @@ struct FenceLeases {
     leaseByAddress[address].flatMap { leases[$0]?.closesAt }
   }
 
-  /// The rules that can extend the lease of exactly these addresses. Frames cannot shorten one.
+  /// The lease that has exactly these addresses, and the rules that renew it by packet. Nil if
+  /// `until` is earlier than its deadline, because a packet cannot shorten a lease.
   func renewal(of addresses: Set<IPAddress>, until: Instant) -> (lease: Int, PacketRenewal)? {
     guard let number = addresses.first.flatMap({ leaseByAddress[$0] }), let lease = leases[number],
       lease.memberCount == addresses.count, until >= lease.until,

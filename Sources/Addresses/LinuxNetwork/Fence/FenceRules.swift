@@ -67,7 +67,8 @@ struct FenceRules {
     addFullFence(in: &batch)
   }
 
-  /// Neighbor advertisements need no rule of their own: the kernel sends them from their target.
+  /// Adds the input and output checks that apply to every fenced address. They also block neighbor
+  /// advertisements, whose source is the advertised address.
   private func addLightFence(in batch: inout NFTablesBatch) {
     addHook("input", .input, priority: -500, exceptLoopback: .inputType, in: &batch)
     addHook("output", .output, priority: -500, exceptLoopback: .outputType, in: &batch)

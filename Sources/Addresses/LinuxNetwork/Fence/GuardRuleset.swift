@@ -176,7 +176,8 @@ package final class GuardRuleset {
     }
   }
 
-  /// Never throws `unsupported`, which would mean that the kernel has no fence.
+  /// Commits a batch for direct mode. It reports `unsupported` as `refused`, because callers take
+  /// `unsupported` to mean that the kernel has no fence.
   private func commitDirect(_ batch: inout NFTablesBatch, _ operation: String) throws(NetworkError)
   {
     do { try commit(&batch, operation) } catch .unsupported {
@@ -241,7 +242,7 @@ package final class GuardRuleset {
       if canReject, new?.rule.buckets.isEmpty == true {
         return try setBalancer(new, id, canReject: false)
       }
-      // `unsupported` would mean that the kernel has no fence.
+      // Report `refused`, because callers take `unsupported` to mean that the kernel has no fence.
       guard case .unsupported(let operation) = error else { throw error }
       throw .refused(operation: operation, code: EOPNOTSUPP)
     }
@@ -288,8 +289,8 @@ package final class GuardRuleset {
     return failed
   }
 
-  /// Returns whether the kernel is certain to close the fences by the deadline, and not much
-  /// earlier. Otherwise a transaction must follow, which also revokes the frames.
+  /// Extends the lease with loopback frames. Returns whether the kernel is certain to close the
+  /// fences by the deadline, and not much earlier. If not, a transaction must replace the lease.
   private func renewByPacket(_ addresses: Set<IPAddress>, until deadline: Instant) -> Bool {
     guard let (lease, renewal) = leases.renewal(of: addresses, until: deadline) else {
       return false

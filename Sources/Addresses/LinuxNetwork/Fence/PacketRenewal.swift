@@ -23,7 +23,8 @@ struct PacketRenewal {
   private static let timer = UInt64(Int64.max)
   /// The longest timeout spans at most this many coarse slices, each of eight fine ones.
   private static let coarseSlices: UInt64 = 11
-  /// One partial coarse slice more, seven fine slices, and the receipt.
+  /// The keys in a frame: the coarse time slices plus a partial one, seven fine slices, and a
+  /// receipt key, which the sender looks up to confirm the renewal.
   private static let keyCount = Int(coarseSlices) + 1 + 7 + 1
 
   /// Never reused, so that a delayed frame cannot affect a later set.
@@ -112,7 +113,7 @@ struct PacketRenewal {
         time = (time | mask) + 1
       }
     }
-    // No time yields an even key.
+    // Keys for time slices are odd, so an even receipt key lets no packet pass.
     let receipt = end & ~1
     keys += repeatElement(keys.first ?? receipt, count: Self.keyCount - 1 - keys.count)
     let payload =

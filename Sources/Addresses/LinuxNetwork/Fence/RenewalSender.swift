@@ -3,12 +3,13 @@ import Glibc
 import NetworkTypes
 internal import ProcessSupport
 
-/// Sends the frames of `PacketRenewal`, confirms them, and knows whether that works on this host.
+/// Sends the frames of `PacketRenewal` and confirms their effect. After repeated failures, it makes
+/// renewals use nftables transactions for a while.
 final class RenewalSender {
   private let socket = Result { () throws(NetworkError) in try PacketSocket(.v4) }
   private var failures = 0
   private var retryAt = Instant(nanoseconds: 0)
-  /// Why renewals need transactions.
+  /// A warning that says why renewals fall back to transactions, or nil if frames work.
   private(set) var problem: String?
 
   func isAvailable(at now: Instant) -> Bool { now >= retryAt }

@@ -2,7 +2,7 @@ import Determinism
 
 extension Limits {
   enum Firewall {
-    /// Time between the starts of two scans: every second call of a caller with a 500 ms period.
+    /// Time between the starts of two scans. A caller that polls every 500 ms gets one a second.
     static let scanInterval = TimeSpan.milliseconds(900)
     /// Age at which a result is recomputed for unchanged rules, because routes change too.
     static let resultLifetime = TimeSpan.seconds(3)

@@ -19,7 +19,7 @@ final class ClosingFlowResumer {
   private let ruleset: GuardRuleset
   private let restorer: NATFlowRestorer
   private let listing = NetlinkListing("list closing connections")
-  /// The sets that this pass has not finished. The last is being read.
+  /// The nftables sets that remain to be read in this pass. The last is being read.
   private var sets: [(flag: Flag, family: IPAddress.Family)] = []
   private var keys: [[UInt8]] = []
 

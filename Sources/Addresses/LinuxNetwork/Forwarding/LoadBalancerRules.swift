@@ -151,8 +151,8 @@ struct LoadBalancerRules: Equatable {
     // that does not hold the address. Its source address must not change.
     let translated = family.loadDestination + [.compare(.unequal, address.bytes)]
     if !rule.isUDP {
-      // A connection that is picked up midway gets its own port or none. Any other port is useless
-      // to it, and may belong to an idle connection that this host has not seen yet.
+      // A connection taken over midway must keep its client's port. The backend would not recognize
+      // another, which may also belong to an idle connection not yet seen here.
       batch.addRule(
         to: chain(.setSource), translated, flags(Self.syn, anySet: false),
         [

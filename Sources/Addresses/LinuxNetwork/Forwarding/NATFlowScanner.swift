@@ -15,7 +15,7 @@ package final class NATFlowScanner {
     var overrideCount = 0
     /// The keys of `LoadBalancerDispatch.retried`.
     var retried: Set<[UInt8]> = []
-    /// These get the room that TCP leaves, because most UDP flows are finished exchanges.
+    /// UDP flows to copy, if TCP flows leave room under the limit. Most are finished exchanges.
     var udpOverrides: [(address: IPAddress, flow: FlowOverride)] = []
   }
 

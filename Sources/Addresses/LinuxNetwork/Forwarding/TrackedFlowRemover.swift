@@ -5,7 +5,7 @@ package import NetworkTypes
 package final class TrackedFlowRemover {
   private let requests: NFTablesSocket
   private let listing = NetlinkListing("list tracked connections")
-  /// The addresses of which the current scan has missed no flow. Nil between scans.
+  /// The addresses whose flows the current scan has seen from its start. Nil between scans.
   private var covered: Set<IPAddress>?
 
   package init(_ socket: NFTablesSocket) { requests = socket }

@@ -1,7 +1,7 @@
 import Glibc
 import NetworkTypes
 
-/// A dead guard's `inet` table, read back as far as it says which addresses it acts on.
+/// A dead guard's `inet` table, with the addresses that its load balancers use.
 struct AbandonedTable {
   private typealias Member = (set: String, address: IPAddress, element: NFTablesBatch.Element)
 

@@ -103,7 +103,8 @@ package final class LeftoverRemover {
     }
   }
 
-  /// Lists resources before guards, so that a guard that starts in between loses nothing.
+  /// Finds the addresses and tables of dead guards. It lists them before checking which guards run,
+  /// so that a guard that starts in between is not taken for dead.
   private func abandonedResources() throws(NetworkError) -> [Resources] {
     var found: [GuardID: Resources] = [:]
     for entry in try addresses.all() where entry.isOurs && !entry.isPinned {

@@ -24,6 +24,7 @@ extension UnitGraph {
     return nil
   }
 
+  /// Why the unit cannot start: a unit that it requires is masked, missing or invalid.
   var obstacle: String? {
     for unit in members where unit.name == root.name || members.flatMap(\.needs).contains(unit.name)
     {
@@ -49,8 +50,8 @@ extension UnitGraph {
     let hasServers = members.contains { $0.type == "service" && $0.isLoaded && !$0.isWrapper }
     let prerequisites = wrapper.units("After")
     for name in wrapper.wrapped {
-      // Beside real members, a unit that starts before the wrapper is an ordinary dependency.
-      // A target is ordered after all that it wants, so there the order says nothing.
+      // If the wrapper has servers among its members, a unit ordered before it is an ordinary
+      // dependency. This does not apply to a target, which follows all that it wants.
       let isPrerequisite =
         wrapper.type != "target" && prerequisites.contains(name) && !isMember(name)
       guard let unit = shown[name], !unit.isBatchJob,

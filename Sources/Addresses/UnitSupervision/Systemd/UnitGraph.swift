@@ -113,7 +113,8 @@ package struct UnitGraph: Sendable {
     return snapshot
   }
 
-  /// A dependency on a removed alias still counts, or `systemctl disable` would free a member.
+  /// Whether the unit stops with the managed unit. The configured name counts even if it is a
+  /// removed alias, or `systemctl disable` would drop the units that depend on it.
   func isMember(_ name: String) -> Bool { name == managed || members.contains { $0.name == name } }
 
   /// Quoin's own units are never restricted or killed, whatever their dependencies say.

@@ -43,7 +43,7 @@ struct UnitProperties: Sendable {
   var name: String { self["Id"] }
   var type: Substring { name.split(separator: ".").last ?? "" }
   var isLoaded: Bool { self["LoadState"] == "loaded" }
-  /// What an alias looks like once it is removed, or leads to a masked unit.
+  /// Whether systemd cannot find the unit, as when an alias is removed or leads to a masked unit.
   var isUnresolved: Bool { ["not-found", "error"].contains(self["LoadState"]) }
   /// The unit is down, and no process has outlived it. systemd keeps a populated cgroup on record
   /// even after the unit's file is gone.
@@ -98,7 +98,7 @@ struct UnitProperties: Sendable {
     status.isOneshot = isWrapper
     status.runsToCompletion = isOneshot || type != "service"
     status.startTimeout = Self.duration(self["TimeoutStartUSec"])
-    // Processes get killed there, so only a cgroup that is named after the unit is accepted.
+    // The supervisor kills this cgroup's processes, so accept only one named after the unit.
     // A unit that is renamed while it runs stays in the cgroup of its former name.
     let actual = self["ControlGroup"]
     let isOwn = ([name, managed] + units("Names")).contains { actual.hasSuffix($0) }

@@ -32,7 +32,8 @@ package final class Dialer: Sendable {
     encryption.withLock { $0 = certificates }
   }
 
-  /// Lets later clients send passwords and tokens off loopback only over TLS.
+  /// Makes clients created from now on refuse to send passwords and tokens in plaintext, except to
+  /// loopback addresses.
   package func keepSecretsOnLoopback() { keepsSecretsOnLoopback.store(true, ordering: .relaxed) }
 
   /// Throws if passwords and tokens must not be sent to `endpoints`.

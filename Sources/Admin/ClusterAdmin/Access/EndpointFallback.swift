@@ -6,7 +6,7 @@ internal import RaftTypes
 /// the virtual IP (VIP), which nobody holds while there is no leader.
 package struct EndpointFallback {
   let endpoints: [Endpoint]
-  /// The own addresses of this machine's nodes that listen at one of `endpoints`.
+  /// The non-VIP addresses of this machine's nodes that listen at one of `endpoints`.
   let local: [Endpoint]
   let saved: SavedClusterContext.Members?
 
@@ -42,7 +42,8 @@ package struct EndpointFallback {
     return confirmed.isEmpty ? nil : confirmed
   }
 
-  /// A rejected certificate is a response, and a fault that a fallback would hide.
+  /// Whether the endpoint failed to respond. A TLS rejection counts as a response, because falling
+  /// back to another endpoint would hide the certificate problem.
   private func isSilence(_ reply: Result<ClusterID?, any Error>) -> Bool {
     guard case .failure(let error) = reply else { return false }
     if case .tlsRejected? = error as? HTTPTransportError { return false }

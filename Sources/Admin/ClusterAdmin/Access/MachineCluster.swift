@@ -5,8 +5,8 @@ internal import NetworkTypes
 internal import NodeConfig
 internal import SystemPackage
 
-/// Finds this machine's cluster, for a command that names none: the installed node's, or else the
-/// caller's local cluster. Any user can listen on Quoin's ports, so a socket's owner counts too.
+/// Finds the default cluster for a command without endpoints: the installed node's, or else the
+/// caller's local cluster. Checks who owns each socket, because any user can bind Quoin's ports.
 package struct MachineCluster {
   struct Node {
     let endpoint: Endpoint
@@ -27,7 +27,7 @@ package struct MachineCluster {
   /// The installed node's data directory.
   package var data: String? { installed?.data }
 
-  /// The endpoints never mix two clusters, because a write could fail over to the wrong one.
+  /// Returns the endpoints of only one cluster, so that a write cannot fail over to another.
   package func endpoints() throws(CommandFailure) -> [Endpoint] {
     let local = Endpoint.localCluster
     let hasLocal = local.contains { endpoint in
@@ -72,7 +72,7 @@ package struct MachineCluster {
       return !address.isLoopback || address == IPAddress("127.0.0.1") || address.family == .v6
     }
     if found.isEmpty, let installed {
-      // A flag or a variable may have replaced the file's address.
+      // A flag or environment variable may override the address in node.yaml, so match by owner.
       found = sockets.filter { socket in
         guard [port, 7379].contains(socket.port) else { return false }
         return socket.user != 0 && socket.user == installed.owner

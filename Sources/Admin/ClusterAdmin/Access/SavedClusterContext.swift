@@ -79,7 +79,7 @@ package struct SavedClusterContext: Sendable {
   /// The name of the context that commands use by default.
   package static var current: String? {
     get throws(CommandFailure) {
-      // Further words make the name invalid, instead of being ignored.
+      // Keep all words, so that a file with extra text yields an invalid name and thus an error.
       let words = try UserConfigDirectory.lines(of: currentFile).joined()
       return words.isEmpty ? nil : words.joined(separator: " ")
     }
@@ -107,7 +107,7 @@ package struct SavedClusterContext: Sendable {
     try Self.use(name)
   }
 
-  /// Nil if no login has saved them.
+  /// The members' addresses saved by the last login, or nil if there are none.
   package var members: Members? {
     let lines = try? UserConfigDirectory.lines(of: "\(Self.parent ?? "")/\(name)/members")
       .map { $0.joined(separator: " ") }

@@ -31,7 +31,7 @@ enum UserConfigDirectory {
   /// another cluster or CA.
   static func read(_ file: String) throws(CommandFailure) -> String? {
     if access(file, F_OK) != 0 {
-      // After setpriv or `su -m`, HOME is another user's, and has nothing of this user's.
+      // After setpriv or `su -m`, HOME may be another user's and inaccessible. Treat it as empty.
       guard errno == EACCES, let path, access(path, F_OK) == 0 else { return nil }
     }
     return try TextFileReader.contents(of: file)

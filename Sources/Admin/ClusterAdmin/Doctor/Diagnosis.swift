@@ -52,7 +52,7 @@ package struct Diagnosis: Sendable {
     if let status, let assessment { notes += Self.notes(on: status, assessment) }
     let isDown = isMistake == false || assessment?.writes ?? .working != .working
     for observation in observations { add(observation, duringOutage: isDown) }
-    // A node that everyone reaches only looks cut off to one whose own port is closed.
+    // A node whose own port is blocked reports healthy peers as unreachable. Drop those findings.
     if findings.contains(where: { $0.problem.code == .portClosed }) {
       findings.removeAll { $0.problem.code == .peerUnreachable && $0.evidence.isEmpty }
     }
@@ -63,7 +63,8 @@ package struct Diagnosis: Sendable {
     }
   }
 
-  /// Adds a check to the finding that it explains, or else makes a failed one a finding.
+  /// Adds a check as evidence to the finding that it explains. A failed check that explains none
+  /// becomes a new finding.
   private mutating func add(_ observation: Observation, duringOutage: Bool) {
     let check = observation.check
     func index(of node: NodeID?, _ codes: HealthCode...) -> Int? {
@@ -99,7 +100,7 @@ package struct Diagnosis: Sendable {
     }
   }
 
-  /// Of the two ends of a bad path, the one that has more bad paths.
+  /// The node to blame for a failed network check: the end that appears in more such failures.
   private func suspect(in observation: Observation) -> NodeID? {
     guard let peer = observation.check.peer, let node = observation.node else {
       return observation.node
@@ -107,7 +108,7 @@ package struct Diagnosis: Sendable {
     let failures = observations.filter { $0.check.code == observation.check.code }
     func count(_ id: NodeID) -> Int { failures.count { $0.check.peer == id || $0.node == id } }
     guard count(node) == count(peer) else { return count(node) > count(peer) ? node : peer }
-    // A port belongs to one end. Other faults of a path show in both directions.
+    // On a tie, blame a closed port on its owner. Other faults are symmetric, so pick a fixed end.
     return observation.check.code == .portClosed ? peer : max(node, peer)
   }
 

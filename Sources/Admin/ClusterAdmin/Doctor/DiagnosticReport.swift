@@ -12,8 +12,8 @@ package struct DiagnosticReport {
     "/v1/status/addresses", "/metrics",
   ]
 
-  /// What precedes a key, a prefix or the path of a backend check in a quoted string. Only 0.4.0's
-  /// status has the last two.
+  /// Text that precedes a key, a key prefix or a backend check's path, which must be redacted.
+  /// Prefixes and check paths of backends appear only in the status of release 0.4.0.
   private static let keyIntroductions = [
     #""backend_prefix":""#, #""backend_check":"/"#, #""the key "#, #"{prefix=""#, #"{prefix_b64=""#,
     "reports that '", "the largest prefix is '",
@@ -90,7 +90,8 @@ package struct DiagnosticReport {
     return Self.withoutURLPaths(text) + "\n"
   }
 
-  /// An error in the log may quote a value that has been corrected since.
+  /// Redacts a sensitive setting's value where a logged error quotes it. That value may differ from
+  /// the current configuration's, so `secrets` need not contain it.
   private static func withoutQuotedSetting(_ line: String) -> String {
     guard line.contains(": \"") else { return line }
     let start = ConfigurationKey.sensitive.compactMap { line.firstRange(of: "\($0.rawValue): \"") }

@@ -106,7 +106,7 @@ package struct MachineChecks {
         name, "cannot start with \(node.configuration): \(cause)", failure: .configInvalid)
   }
 
-  /// What a running node would test or report itself.
+  /// Checks a stopped node's ports, disk and conntrack settings. A running node does so itself.
   private func stoppedChecks(of node: BasicNodeConfiguration, data: String) async -> [HostCheck] {
     var checks = HostSettings.connectionTracking
     for address in [node.client, node.peer] {
@@ -176,7 +176,7 @@ package struct MachineChecks {
     }
   }
 
-  /// The members compare their clocks, but only the kernel knows whether this one is steered.
+  /// Checks that NTP synchronizes this host's clock. Members only compare clocks with each other.
   private func clock() async -> [HostCheck] {
     let command = ["timedatectl", "show", "--property=NTPSynchronized", "--value"]
     guard SystemdController.isPresent else { return [] }

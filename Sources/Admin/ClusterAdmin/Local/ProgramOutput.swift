@@ -42,7 +42,7 @@ struct ProgramOutput {
     lines = ProcFileReader.lines(log).map(String.init)
   }
 
-  /// Runs a program that only reports something. Throws unless it succeeds.
+  /// Runs a read-only helper program and returns its output lines. Throws unless it succeeds.
   static func lines(of arguments: [String]) async throws(CommandFailure) -> [String] {
     let output = try await ProgramOutput(arguments, timeout: Limits.reportTimeout)
     guard output.succeeded else { throw CommandFailure("\(arguments[0]) failed: \(output.text)") }

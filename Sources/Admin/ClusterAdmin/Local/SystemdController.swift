@@ -58,8 +58,8 @@ package enum SystemdController {
     return (try? await ProgramOutput.lines(of: command)) ?? []
   }
 
-  /// Whether the node is being stopped only to be started again. A later stop replaces that job.
-  /// Nil if systemd does not say.
+  /// Whether systemd has a restart job for the node's unit, as opposed to a plain stop. A later
+  /// stop request replaces that job. Nil if systemctl fails.
   package static var isRestarting: Bool? {
     get async {
       let jobs = try? await ProgramOutput.lines(of: ["systemctl", "list-jobs", "--no-legend", unit])
@@ -67,8 +67,8 @@ package enum SystemdController {
     }
   }
 
-  /// Whether the machine is going down or is about to. `reboot` returns before systemd knows:
-  /// logind first waits for the programs that delay a shutdown. Nil if systemd does not say.
+  /// Whether the machine is shutting down, or nil if that is unknown. Also queries logind, which
+  /// waits for shutdown inhibitors after `reboot` returns and only then notifies systemd.
   static var isShuttingDown: Bool? {
     get async {
       guard isPresent else { return false }
@@ -92,7 +92,8 @@ package enum SystemdController {
     access("/run/systemd/shutdown/scheduled", F_OK) == 0
   }
 
-  /// Waits for no turn, unless systemd cannot tell the stop from a restart.
+  /// Stops the node. The unit waits for the restart lock (`RestartTurn`) only if systemd cannot
+  /// report whether this is a stop or a restart.
   static func stop() async throws(CommandFailure) { try await control("stop", unit) }
 
   /// A systemd unit's `ActiveState`, reduced to running, starting or stopped.

@@ -8,7 +8,8 @@ internal import NetworkTypes
 internal import RaftTypes
 
 extension OfflineNodeOperations {
-  /// Describes each pin whose holder gets another host address, and so may leave the pin behind.
+  /// Describes each pinned address whose holder gets a new host address. The old host may still
+  /// hold that address afterwards.
   static func pinsAtRisk(in directory: String, movingTo list: MemberList) -> [String] {
     do throws(CommandFailure) {
       let plan = try RecoveryPlan([SurvivingReplica(reading: directory)])
@@ -22,7 +23,7 @@ extension OfflineNodeOperations {
         }
       }
     } catch {
-      // The error's advice is about a recovery. Here, the node's peers can still repair it.
+      // Omit the error, whose advice is for disaster recovery. Peers can still repair this node.
     }
     return ["\(directory) cannot be read completely (see kvctl recover plan), and may have pins"]
   }

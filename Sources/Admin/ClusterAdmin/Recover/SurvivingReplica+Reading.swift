@@ -22,7 +22,7 @@ extension SurvivingReplica {
           "\(directory) is not a node's data directory; specify directories such as "
             + "/var/lib/quoin/n1, and omit empty ones")
       }
-      // Omitting a directory that is merely newer would drop its writes.
+      // Do not advise omitting a directory in a newer format: it is intact and may hold writes.
       if NewerFormatError(error) != nil {
         throw CommandFailure("\(directory): \(error); nothing was changed")
       }

@@ -3,7 +3,7 @@ package import ClusterHealth
 package import KeyValueClient
 package import RaftTypes
 
-/// Follows a cluster until it has settled after a node's restart.
+/// Polls a cluster until it has fully recovered from a node's restart.
 package struct MaintenanceReadiness {
   /// A node that has caught up reports on its addresses slightly later, so one poll is not enough.
   private static let requiredPasses = 3
@@ -34,7 +34,8 @@ package struct MaintenanceReadiness {
     return (check, obstacle)
   }
 
-  /// A failing check is a result, and with the `follow` policy the normal one for a standby.
+  /// Describes a service address that is moving or has no health result yet, if any. A failing
+  /// check does not count: with the `follow` policy, it is normal on a standby.
   private func obstacle(in list: ServiceAddressList) -> String? {
     for address in list.addresses where !address.isBeingRemoved {
       guard !address.isMoving else { return "\(address.address) is moving" }

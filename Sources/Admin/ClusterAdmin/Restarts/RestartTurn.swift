@@ -5,10 +5,11 @@ internal import Glibc
 internal import KeyValueClient
 internal import RaftTypes
 
-/// A node's turn to restart: a lock of the cluster, whose value is the node's ID (decision 87).
+/// A cluster-wide lock that lets one node restart at a time. The node that holds it "has the turn",
+/// and the lock's value is that node's ID (decision 87).
 ///
-/// The turn belongs to the node, not to a process. So any process of its machine can join it, and
-/// the one that takes it need not be the one that gives it back.
+/// The lock belongs to the node, not to a process: any process on the node's machine can share it,
+/// and one process may release what another acquired.
 package final class RestartTurn {
   /// What to do if the turn does not come in time, or if the restart would cause an outage.
   package enum Policy {
@@ -33,20 +34,20 @@ package final class RestartTurn {
   private let node: NodeID
   private let monitor: any ProgressMonitor
   private let dialer = Dialer()
-  /// Asks the local node, and all members once they are known.
+  /// Connects to the local node at first, and to all members once their addresses are known.
   private var client: KeyValueClient
   private var knowsMembers = false
   private let file: TurnFile?
   private var lease: HeldLease?
   /// The commit index of the previous status.
   private var commit: LogIndex?
-  /// Whether the restart goes on without a turn.
+  /// Whether the restart proceeds without the cluster's restart lock.
   private var isWaived = false
   private var warned: Set<String> = []
 
-  /// The turn of the node that `kvctl setup` has installed. Nil if none runs, so that stopping it
-  /// costs nothing.
-  /// - Parameter isKept: Whether to return only a turn that an earlier process has left behind.
+  /// Returns the restart lock for the node that `kvctl setup` installed. Nil if that node is not
+  /// running, because stopping it then needs no coordination.
+  /// - Parameter isKept: If true, also nil unless an earlier process has left a `TurnFile` behind.
   package static func ofInstalledNode(isKept: Bool = false, monitor: any ProgressMonitor)
     async throws(CommandFailure) -> RestartTurn?
   {
@@ -68,7 +69,8 @@ package final class RestartTurn {
     warn("cannot create \(path), so the next node may have to wait until this turn expires")
   }
 
-  /// Returns when the node may stop. A repeated call checks that again.
+  /// Waits until the node holds the restart lock and can stop safely, or until `policy` gives up.
+  /// Calling it again repeats the safety check.
   /// - Parameter isWanted: Ends the wait if it returns false.
   package func take(
     within wait: Duration, otherwise policy: Policy, while isWanted: () async -> Bool = { true }
@@ -79,7 +81,7 @@ package final class RestartTurn {
     let limit = policy == .proceed ? end + Limits.turnStagger * Int(node.number % 6) : end
     while !isWaived, policy != .proceed || file?.isWaived != true, await isWanted() {
       guard !monitor.isInterrupted else { throw CommandFailure("interrupted", status: .negative) }
-      // Nodes that go on regardless still do so one at a time, if they can.
+      // Even when ignoring obstacles, try to get the lock, so that nodes restart one at a time.
       let insists = policy == .force || policy == .proceed && .now >= end - wait / 4
       let reason: String
       var isOver = ContinuousClock.now >= limit
@@ -111,14 +113,15 @@ package final class RestartTurn {
     }
   }
 
-  /// Leaves the turn, if the node has got one, to the process that follows the node's next start.
+  /// Leaves the lock held for the process that runs after the node's next start to release. If the
+  /// lock was never acquired, removes the turn file instead.
   package func keep() {
     if lease == nil, file?.leave() == true { file?.remove() }
   }
 
-  /// Gives the turn back once the node has caught up and can stand by again, unless another process
-  /// still works under it. A machine that shuts down keeps the turn until its node has started.
-  /// - Returns: What has not recovered in time. The turn is then left to expire.
+  /// Releases the lock once the node has caught up and is a standby again, unless another local
+  /// process still uses it. During a machine shutdown, the lock is kept for the next start.
+  /// - Returns: What has not recovered in time, if anything. The lock is then left to expire.
   @discardableResult
   package func giveBack() async -> String? {
     defer { lease = nil }
@@ -169,7 +172,7 @@ package final class RestartTurn {
       lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
       // The previous holder may have stopped its node since the first check.
       result = try await judge(insisting: insisting)
-      // What blocks this node need not block the others.
+      // Release the lock while this node cannot restart, because another node may be able to.
       if case .blocked = result { try await lease.take()?.revoke() }
       return result
     } catch {
@@ -207,7 +210,7 @@ package final class RestartTurn {
     return .granted(warnings: [verdict.obstacle].compactMap(\.self) + verdict.warnings)
   }
 
-  /// Also renews the lease from now on, if the turn is this node's.
+  /// Returns the node that holds the restart lock. If it is this node, starts renewing the lease.
   private func holder() async throws(ClientError) -> NodeID? {
     let leader = try await client.leader(of: Self.lock)
     let holder = leader.map { NodeID(UInt64($0.valueText) ?? 0) }

@@ -3,11 +3,12 @@ internal import ClusterHealth
 internal import KeyValueClient
 internal import RaftTypes
 
-/// Sorts the costs of a node's restart into those that waiting can avoid, and the others.
+/// Classifies the outages that restarting a node would cause: those that waiting can avoid block
+/// the restart, and the others are warnings.
 struct RestartVerdict: Equatable {
   /// Why the node should not restart now, or nil if it may.
   private(set) var obstacle: String?
-  /// The outages that the restart causes at any time.
+  /// The outages that the restart would cause however long it waits.
   private(set) var warnings: [String] = []
 
   /// - Parameter commit: The commit index of an earlier status.
@@ -19,7 +20,7 @@ struct RestartVerdict: Equatable {
       let isAvoidable: Bool
       switch cost.subject {
       case .quorum:
-        // A restart is how a node that is out of memory gets a higher limit.
+        // Do not block a node that is out of memory: raising its memory limit needs a restart.
         isAvoidable = voters.count > 2 && !(node.has(.memoryFull) && check.status.canLose > 0)
       case .vip:
         isAvoidable = others.contains {

@@ -1,10 +1,10 @@
 internal import Glibc
 
-/// Tells this machine's processes that its node has a turn to restart, across a reboot too.
+/// Records, even across a reboot, that this machine's node holds the restart lock (`RestartTurn`).
 ///
-/// Each process that works under the turn has a shared lock on the file (flock(2)), and the last
-/// one gives the turn back. The file is not empty while a process has decided to go on regardless,
-/// so that a `systemctl restart` which it runs does not wait again.
+/// Each process that uses the restart lock holds a shared flock(2) on the file, and the last one
+/// releases the restart lock. A non-empty file means that a process has decided to restart
+/// regardless (a waiver), so that a `systemctl restart` which it runs does not wait again.
 final class TurnFile {
   static let standardPath = "/var/lib/quoin-turn"
 
@@ -17,9 +17,9 @@ final class TurnFile {
     while true {
       let descriptor = open(path, O_RDWR | O_CLOEXEC | O_CREAT, 0o600)
       guard descriptor >= 0 else { return nil }
-      // A waiver ends with its process, even one that was killed.
+      // If no other process has the file locked, clear any waiver left by one that was killed.
       if flock(descriptor, LOCK_EX | LOCK_NB) == 0 { _ = ftruncate(descriptor, 0) }
-      // The last process has its exclusive lock only while it gives the turn back.
+      // Retry while another process holds the exclusive lock to release the turn and unlink this.
       var status = stat()
       if flock(descriptor, LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK,
         fstat(descriptor, &status) == 0, status.st_nlink > 0
@@ -36,10 +36,11 @@ final class TurnFile {
 
   var isWaived: Bool { lseek(descriptor, 0, SEEK_END) > 0 }
 
-  /// Needs no disk space.
+  /// Marks the restart as proceeding regardless. Extending the file needs no free disk space.
   func waive() { hasWaived = ftruncate(descriptor, 1) == 0 }
 
-  /// Gives up this process's share. Returns true, with an exclusive lock, if it was the last.
+  /// Drops this process's shared flock. If no other process has one, locks the file exclusively and
+  /// returns true.
   func leave() -> Bool {
     if hasWaived { _ = ftruncate(descriptor, 0) }
     flock(descriptor, LOCK_UN)

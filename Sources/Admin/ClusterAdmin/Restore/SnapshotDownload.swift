@@ -89,7 +89,7 @@ package struct SnapshotDownload {
         cause = error.message
       }
     }
-    // Without a leader, a node reports neither a denial nor its lack of state as such.
+    // A leaderless node's error does not reveal whether access was denied or it has no state.
     let advice =
       index == .zero
       ? "check that you are logged in as a user with the role root. If so, the node may have had "

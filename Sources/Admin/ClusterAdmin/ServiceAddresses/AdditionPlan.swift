@@ -1,7 +1,7 @@
 package import KeyValueClient
 internal import NetworkTypes
 
-/// What `address add` or `balancer add` would store, and what would be lost by that.
+/// The definition that `address add` or `balancer add` would store, and what it would overwrite.
 package struct AdditionPlan {
   package private(set) var definition: ServiceAddressDefinition
   /// Another service that would stop working, such as "the balancer shop".
@@ -40,7 +40,7 @@ package struct AdditionPlan {
     to old: ServiceAddressDefinition?
   ) throws(DefinitionError) {
     let name = fresh.serviceName
-    // A balancer would take a port away from a service that runs on the holder itself.
+    // Treat this as replacing a different service that runs on the holder and would lose the port.
     guard let old, !old.balancers.isEmpty || old.source != nil || old.name == name else {
       var new = fresh
       new.balancers = [balancer]

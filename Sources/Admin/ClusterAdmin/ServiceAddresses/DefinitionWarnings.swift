@@ -46,7 +46,7 @@ package struct DefinitionWarnings {
     let absent = named.filter { node in
       known.contains(node) && !list.nodes.contains { $0.id == node && $0.sinceLastReport != nil }
     }.map { "node \($0.number) is down, is a witness, or has no addresses.networks" }
-    // A unit's takeover may wait indefinitely, unlike the conflict probe of every new address.
+    // Warn only for units: their takeover may wait forever, whereas a conflict probe ends soon.
     let waits = list.addresses
       .filter { $0.address == address && definition.unit != nil && !list.isServing($0) }
       .map { "for now, \(address) \(list.condition(of: $0).problem)" }
@@ -55,7 +55,8 @@ package struct DefinitionWarnings {
     return nonMembers + problems + unusable + absent + waits + backends(onHostsOf: hosts)
   }
 
-  /// A node's health names only one failing balancer, and none that still has an active backend.
+  /// Returns a warning for each unusable backend that `problems` does not mention. A node's health
+  /// report names at most one balancer, and only one without any active backend.
   package func unusableBackends(in list: ServiceAddressList, notNamedIn problems: [String])
     -> [String]
   {
@@ -68,7 +69,8 @@ package struct DefinitionWarnings {
     }
   }
 
-  /// A holder answers for its own backend locally, so no other node can continue the connection.
+  /// Warns of backends on hosts that may hold the address. The holder delivers their connections
+  /// locally, so no other node can take those connections over.
   package func backends(onHostsOf endpoints: [String]) -> [String] {
     let hosts = endpoints.compactMap { HostPort($0[...]) }.compactMap { IPAddress($0.host) }
     let local = definition.balancers.filter { $0.mode != .direct }
@@ -99,7 +101,7 @@ package struct DefinitionWarnings {
       where [.healthy, .failing, .unable].contains(health.state) {
         awaited.remove(health.address)
       }
-      // The first result of a new address does not arrive from all nodes at once.
+      // Nodes report a new address at different times, so poll once more after the first result.
       let isComplete = awaited.isEmpty && (isLastPoll || !hasWaited)
       if isComplete || list.nodes.isEmpty || ContinuousClock.now >= deadline { return list }
       (isLastPoll, hasWaited) = (awaited.isEmpty, true)

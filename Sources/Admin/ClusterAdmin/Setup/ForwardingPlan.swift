@@ -19,11 +19,12 @@ struct ForwardingPlan {
   /// While an address is on another host, the sequence numbers of its TCP connections advance.
   /// Without this sysctl, the host would drop their packets when the address moves back.
   static let liberalTracking = "net/netfilter/nf_conntrack_tcp_be_liberal"
-  /// Also distinguishes the file from that of 1b4cc6d, which ignored advertisements.
+  /// A comment for the sysctl file. A file that enables IPv6 forwarding but lacks this comment was
+  /// written without preserving `accept_ra`, and needs repair.
   private static let comment = "# accept_ra comes first, or forwarding deletes advertised routes.\n"
 
   let families: [IPAddress.Family]
-  /// With the `accept_ra` to set.
+  /// The interfaces to configure, each with its desired `accept_ra` value.
   let interfaces: [Interface]
 
   /// - Parameter ipv6: the present state, or nil to forward only IPv4.
@@ -54,8 +55,8 @@ struct ForwardingPlan {
   /// The sysctls to set to 1, after those of `interfaces`.
   var switches: [String] { families.map(Self.key) + [Self.liberalTracking] }
 
-  /// Slashes as separators allow dots in a name, and "-" allows an interface to be missing. udev
-  /// applies an interface's line when it appears.
+  /// The sysctl.d file. Keys use slashes so that interface names may contain dots, and a leading
+  /// "-" ignores a missing interface. udev applies an interface's line when it appears.
   var text: String {
     // The format would read these characters as a separator or a pattern.
     let lines = interfaces.filter { !$0.name.contains(where: "=*?[\\".contains) }

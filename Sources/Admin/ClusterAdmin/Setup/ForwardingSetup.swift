@@ -106,7 +106,8 @@ struct ForwardingSetup {
     return interfaces
   }
 
-  /// ifquery also prints defaults, and 1 is that of "inet6 dhcp" (interfaces(5)).
+  /// Whether ifupdown sets `accept_ra` to 1 on the interface. That is the default for "inet6 dhcp"
+  /// (interfaces(5)), and ifquery prints defaults too.
   private static func isResetByIfupdown(_ name: String) async throws(CommandFailure) -> Bool {
     guard access(ifquery, X_OK) == 0 else { return false }
     let options = try await ProgramOutput([ifquery, "--", name]).text

@@ -17,8 +17,8 @@ struct GuardEnvironmentFile {
     vips = usesGuard ? try Self.networks(.vipAddress, in: values).map(\.address) : []
   }
 
-  /// An older vipguard rejects newer options. Those of each release have a variable that earlier
-  /// unit files do not use, so that vipguard starts after a rollback.
+  /// Returns the file's contents. Each release puts its new options in a new variable that older
+  /// unit files ignore, because after a downgrade vipguard would reject those options.
   func text(forwarding families: [IPAddress.Family], denying denied: [String] = []) -> String {
     var permissions = VIPNetworksOption.arguments(vips: vips, serviceNetworks: networks)
     if !families.isEmpty {
@@ -32,7 +32,8 @@ struct GuardEnvironmentFile {
       + (denied.isEmpty ? "" : Self.denial + denied.joined(separator: ",") + "\n")
   }
 
-  /// The values for `--deny`. A new host has all; one that was set up before keeps what it may use.
+  /// Returns the values for vipguard's `--deny`. Unless the arguments decide otherwise, a new host
+  /// denies everything, and a host with an `old` file keeps its restrictions.
   static func denied(after old: String?, hasBalancer: Bool, allowsLocalBackends: Bool?) -> [String]
   {
     let line = old?.split(separator: "\n").first { $0.hasPrefix(denial) }?.dropFirst(denial.count)

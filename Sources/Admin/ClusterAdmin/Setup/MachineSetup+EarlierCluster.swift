@@ -9,10 +9,10 @@ internal import NodeConfig
 internal import RaftTypes
 internal import WriteAheadLog
 
-// What a machine without data knows of an earlier cluster, and what setup does about it.
+// Keeps a machine without data from accidentally creating a second cluster beside an earlier one.
 extension MachineSetup {
-  /// Throws if this setup would found a second cluster that the operator has not asked for. With
-  /// `--founders` the node may still rejoin, so there it only gets no permit.
+  /// Throws if this setup would create a second cluster without the operator's consent. With
+  /// `--founders` the node may still rejoin, so `permitFounding` withholds its permit instead.
   func checkConsentToFound() throws(CommandFailure) {
     if let existing, options.isReset {
       throw CommandFailure(
@@ -131,12 +131,12 @@ extension MachineSetup {
     }
   }
 
-  /// Moves the backups of other clusters and later epochs into a subdirectory. Beside them, a
-  /// node would neither found a cluster nor report working backups.
+  /// Moves backups of other clusters and later recovery epochs into a subdirectory. While they are
+  /// in `directory`, a node refuses to create a cluster and does not report its backups as working.
   func moveBackupsAside(in directory: String, except cluster: ClusterID?) throws(CommandFailure) {
     let aside = "\(directory)/\(ClusterCreation.asidePrefix)\(time(nil))"
     do {
-      // Another directory may be shared with machines that keep running.
+      // A custom directory may be shared with running machines, so move only this node's files.
       let names = try BackupFile.all(in: directory).filter {
         ($0.cluster.number != cluster?.number || $0.cluster.epoch > cluster?.epoch ?? 0)
           && (directory == InstalledNode.backups || $0.node.number == record?.node ?? 1)
@@ -158,8 +158,8 @@ extension MachineSetup {
     monitor.warn("the old backups are in \(aside); delete them once you no longer need them")
   }
 
-  /// Lets the node in `data` found a cluster: at the first setup, and when the operator asks for a
-  /// new start. Returns whether the permit is new.
+  /// Writes the permit file that lets the node in `data` create a cluster. That happens at the
+  /// first setup, and when the operator asks for a new start. Returns whether the permit is new.
   func permitFounding(in data: String, with revised: ConfigurationFile) throws(CommandFailure)
     -> Bool
   {

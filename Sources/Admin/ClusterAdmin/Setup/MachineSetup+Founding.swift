@@ -16,18 +16,19 @@ extension MachineSetup {
     case member(JoinResult)
     /// The node runs, and founds the cluster once these founders do.
     case waiting(for: [String])
-    /// Nothing was started, or the node already had its data.
+    /// The node is running, and will create the cluster once these other founders are running too.
     case configured
   }
 
-  /// Where the node's user can read the secret, and where it outlives the data's disk.
+  /// The directory for the cluster's CA and root password. It is next to node.yaml, so that the
+  /// node's user can read it and it survives the loss of the data disk.
   var secretDirectory: String {
     let path = (try? Paths.absolute(configuration.path)) ?? configuration.path
     return FilePath(path).removingLastComponent().appending("secret").string
   }
 
-  /// Removes a founder that has no cluster yet, if this setup restores one or gives it another ID.
-  /// The other founders take that for a lost disk.
+  /// Deletes a local node that still waits to create a cluster, if this setup restores a cluster or
+  /// changes the node's ID. The other founders treat that as a lost disk.
   func replacesWaitingFounder() async throws(CommandFailure) -> Bool {
     guard existing == nil, configuration.original?[.clusterFounders] != nil,
       let old = configuration.original.flatMap(BasicNodeConfiguration.init), let data = old.data,

@@ -40,7 +40,7 @@ extension MachineSetup {
     if isNew { transaction.report(.create, "node \(id) in \(data)") }
     if isNew, !isNewCluster, !hasFounders { transaction.recordNewNode(in: data) }
     if isNew, let joined { try CopyMark.set(joined.isCopy, in: data) }
-    // A purge of the package keeps the default backups.
+    // Default backups from an earlier cluster may remain, because purging the package keeps them.
     let isFresh = isNewCluster && !options.isRestore && revised[.backupTo] == InstalledNode.backups
     if let backups = revised[.backupTo], options.isReset || isFresh, existing == nil {
       try moveBackupsAside(in: backups, except: joined?.cluster)
@@ -88,7 +88,8 @@ extension MachineSetup {
     if !transaction.isDryRun { chmod(path, 0o644) }
   }
 
-  /// A failure is not `.negative`, which is the exit status of a dry run with changes.
+  /// Waits for the restart lock. Errors are rethrown with the status `.failed`, because setup
+  /// reserves `.negative` for a dry run that finds changes.
   private func wait(for turn: RestartTurn) async throws(CommandFailure) {
     do {
       try await turn.take(within: options.turnWait, otherwise: options.isForced ? .force : .fail)
@@ -117,7 +118,7 @@ extension MachineSetup {
     return turn
   }
 
-  /// Finds a wrong value of `--set` before it stops a running node.
+  /// Validates the `--set` values with `kvnode --check-config` before the running node is stopped.
   private func checkSettings() async throws(CommandFailure) {
     guard existing != nil, configuration.original != nil, !options.settings.isEmpty else { return }
     let output = try await ProgramOutput(
@@ -146,7 +147,7 @@ extension MachineSetup {
       transaction.onUndo { try await SystemdController.stop() }
       try await SystemdController.stop()
     }
-    // Only now, because kvnode needs vipguard to hand its addresses over.
+    // Restart vipguard only after kvnode has stopped, which needs it to hand over its addresses.
     if withGuard { try await SystemdController.control("try-restart", SystemdController.guardUnit) }
     try await SystemdController.start(monitor: monitor)
     // The other founders may already count on this node.
@@ -154,8 +155,8 @@ extension MachineSetup {
     try transaction.checkIsNotInterrupted()
   }
 
-  /// Another host at the VIP is no error, because the cluster may be about to replace it. The
-  /// check is brief, since vipguard probes again before it claims the address.
+  /// Warns if another host uses a new VIP. This is not an error, because the cluster may be about
+  /// to replace that host. A brief probe suffices: vipguard probes again before claiming the VIP.
   private func warnOfVIPConflicts() async {
     let listed = chosen.first { $0.key == .vipAddress }?.value
     guard SystemdController.isPresent, let listed else { return }

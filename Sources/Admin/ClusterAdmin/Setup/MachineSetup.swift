@@ -42,8 +42,9 @@ package struct MachineSetup {
     package var isRestore = false
     package var isJoin = false
     package var isReset = false
-    /// How long a running node waits for its turn to restart, and whether it risks an outage.
+    /// How long a running node waits for the cluster's restart lock.
     package var turnWait = Duration.seconds(600)
+    /// Whether to restart a running node even if that may cause an outage.
     package var isForced = false
 
     package init() {}
@@ -55,8 +56,8 @@ package struct MachineSetup {
   package let existing: LocalNode?
   /// What an earlier setup has recorded, if this machine has been a node.
   let record: MembershipRecord?
-  /// Has the certificates of this machine's waiting node, if any. With them, a probe tells the
-  /// other waiting nodes from members.
+  /// Dials with the certificates of the local node that has lost its data, if any. They let a probe
+  /// distinguish other nodes without data from running members.
   package let probingDialer = Dialer()
   private(set) var hasReplacedFounder = false
   let client: HostPort
@@ -69,6 +70,7 @@ package struct MachineSetup {
   let transaction: NodeSetupUndoLog
   let options: Options
   let hosting: ServiceAddressHostSetup
+  /// The node.yaml settings that the options select. They override those inherited from a cluster.
   let chosen: NodeConfigFileEditor.SettingValues
 
   /// Validates the options and the machine. Makes no changes, except to finish an interrupted
@@ -227,7 +229,7 @@ package struct MachineSetup {
     // configuration but no data would wait to join an existing cluster.
     let data = "\(directory)/n1"
     transaction.recordDirectory(data)
-    // A node that waited here has left certificates, which would turn TLS on.
+    // A previous node without data may have left certificates here, which would enable TLS.
     if ca == nil, record != nil {
       try creation.checkIsFree()
       try NodeSetupUndoLog.emptyNode(data)

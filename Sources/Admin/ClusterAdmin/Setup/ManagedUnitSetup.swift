@@ -18,7 +18,8 @@ struct ManagedUnitSetup {
     access("\(systemd)/\(SystemdUnitPaths.supervisor(of: unit)).socket", F_OK) == 0
   }
 
-  /// Returns the warnings. A unit that is already set up keeps working with a mount.
+  /// Throws if the cluster cannot manage one of `units`, and otherwise returns warnings. A mount
+  /// among a unit's members is an error for a new unit, but only a warning for one already set up.
   func check(_ units: [String]) async throws(CommandFailure) -> [String] {
     var warnings: [String] = []
     for unit in units {
@@ -95,7 +96,8 @@ struct ManagedUnitSetup {
     transaction.report(.start, socket)
   }
 
-  /// The supervisor maintains the drop-ins too, but runs only once the unit has an address.
+  /// Writes the unit files and drop-ins. The supervisor also updates the drop-ins, but it runs only
+  /// once the unit is assigned to a service address.
   private func install(_ files: [String: String], for unit: String) async throws(CommandFailure) {
     let inspection = try await inspect(unit)
     // kvnode stops these units on taking control of them, so a rollback must start them again.

@@ -100,7 +100,7 @@ extension NodeEnrollment {
     var file = BasicNodeConfiguration(
       response.node, on: own, clientPort: ports.client, peerPort: ports.peer)
     try response.write(for: file, in: path)
-    // One open member would expose a cluster that serves only its owner.
+    // Copy `listen.users`: a member that serves all local users would expose an owner-only cluster.
     try dialer.encrypt(asStartingNodeIn: path)
     let shared = try await dialer.client(issuer, within: timeout).sharedSettings()
     file.users = shared[ConfigurationKey.listenUsers.rawValue].flatMap(ListenUsers.init)

@@ -22,7 +22,7 @@ package final class NodeSetupUndoLog {
   var isCommitted = false
   /// Describes a change that a rollback cannot revert. Appended to the rollback's message.
   var note: String?
-  /// What differs from before this run, for the operator.
+  /// Descriptions of the changes made by this run, to show to the operator.
   package private(set) var changes: [String] = []
   private var undoActions: [() async throws -> Void] = []
   /// Whether setup changed anything other than directories. A successful rollback is reported only

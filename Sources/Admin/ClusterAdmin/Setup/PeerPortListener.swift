@@ -27,7 +27,8 @@ enum PeerPortListener {
     }
   }
 
-  /// Tells a node from a port scan or a health check by its first bytes.
+  /// Distinguishes a Quoin peer from a port scan or a health check by the first bytes that it
+  /// sends.
   private final class Greeting: ChannelInboundHandler, Sendable {
     typealias InboundIn = ByteBuffer
     private let caller: EventLoopPromise<String?>

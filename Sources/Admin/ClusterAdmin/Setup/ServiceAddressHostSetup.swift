@@ -19,7 +19,7 @@ struct ServiceAddressHostSetup {
   let enablesForwarding: Bool
   let allowsRouting: Bool?
   let allowsMounts: Bool
-  /// Nil leaves it as it is.
+  /// Whether backends on this host's own addresses are allowed. Nil keeps the current setting.
   let allowsLocalBackends: Bool?
   /// The path of vipguard.
   let program: String
@@ -61,8 +61,8 @@ struct ServiceAddressHostSetup {
 
   /// - Parameter revert: Runs in a rollback, when vipguard's old options are back.
   func apply(_ plan: Plan, revert: @escaping () async throws -> Void) async throws(CommandFailure) {
-    // Before vipguard's options, so that a rollback revokes --forwarding first. Otherwise vipguard
-    // would enable forwarding again.
+    // Enable forwarding before writing vipguard's options, so that a rollback removes --forwarding
+    // first. Otherwise vipguard would enable forwarding again.
     if enablesForwarding { try await enableForwarding(for: plan.networks) }
     for unit in units { try await unitSetup.allow(unit) }
     guard let text = plan.newOptions else { return }

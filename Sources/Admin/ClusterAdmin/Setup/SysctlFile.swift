@@ -10,7 +10,7 @@ struct SysctlFile {
     .map { $0 + "/sysctl.d" }
 
   let text: String
-  /// By path under /proc/sys.
+  /// The settings, keyed by their path under /proc/sys.
   private(set) var values: [String: Int] = [:]
 
   init(text: String) {

@@ -77,8 +77,8 @@ package enum MembershipPlan {
     }
   }
 
-  /// One status is not enough to reject a plan: it omits a node whose response is 250 ms late, as
-  /// can happen on a busy host or between sites.
+  /// Polls the status until it passes `check`, or the timeout ends. One status is not enough: it
+  /// omits a node that responds 250 ms late, as can happen on a busy host or between sites.
   private func checkedStatus(of cluster: KeyValueClient) async throws -> ClusterStatus {
     let end = ContinuousClock.now + Limits.planCheckTimeout
     while true {

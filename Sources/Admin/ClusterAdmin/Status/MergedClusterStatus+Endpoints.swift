@@ -22,8 +22,8 @@ extension MergedClusterStatus {
     return queried.first { $0.node == id }?.endpoint
   }
 
-  /// A node that has not seen the password must hash it first, which is slow on a busy host. So one
-  /// that responds without credentials gets a second, longer attempt.
+  /// Requests the node's identity. After a timeout, retries for longer if the node responds without
+  /// credentials: its first check of a password hashes it, which is slow on a busy host.
   private func identify(_ endpoint: Endpoint, within timeout: Duration, dialer: Dialer) async
     -> NodeInfoResponse?
   {
@@ -68,7 +68,7 @@ extension MergedClusterStatus {
     let untried = status.nodes.filter { node in
       !node.reachable && !tried.contains { $0.description == node.clientAddress }
     }
-    // Such a node is usually down, and every run of the command would wait for it.
+    // Use a short timeout: an unreachable node is usually down, and would delay every command.
     let timeout = min(timeout, .milliseconds(500))
     return await withTaskGroup(of: NodeID?.self) { group in
       for node in untried {

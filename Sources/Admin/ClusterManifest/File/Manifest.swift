@@ -23,9 +23,9 @@ package struct Manifest {
   private(set) var roles: [Role]?
   private(set) var users: [User]?
   private(set) var quotas: [(value: Quota, line: Int?)]?
-  /// What may not be read as its author meant.
+  /// Warnings about parts of the file that may not mean what the author intended.
   package private(set) var warnings: [String] = []
-  /// YAML has no closing bracket, so this is the only sign that a file was cut short.
+  /// Whether the file ends without a newline or closing bracket: the only sign of truncated YAML.
   let endsInMidLine: Bool
 
   /// Parses a file, and validates everything that does not depend on the cluster.
@@ -52,7 +52,7 @@ package struct Manifest {
 
   package static var maxBytes: Int { Limits.fileBytes }
 
-  /// - Parameter resources: What an entry must not share with another.
+  /// - Parameter resources: Returns the names that an entry claims. Two entries may not share one.
   private static func section<Entry>(
     _ key: String, _ root: ManifestNode, _ errors: inout ManifestError,
     _ parse: (ManifestNode) throws(ManifestError) -> Entry, _ resources: (Entry) -> [String]

@@ -4,7 +4,7 @@ internal import NetworkTypes
 
 /// An entry of a manifest's `addresses`.
 struct ManifestAddress {
-  /// In canonical form.
+  /// The entry's definition, in canonical form.
   private(set) var definition = ServiceAddressDefinition("")
   let node: ManifestNode
 
@@ -57,7 +57,7 @@ extension DefinitionRecord {
       let items = field.isList ? try value.list(key) : [value]
       let texts = try items.map { item throws(ManifestError) in try item.text(key) }
       if field.kind == .duration { _ = try value.quantity(key) }
-      // The API would read milliseconds where keepalived reads seconds.
+      // Require a unit: the API reads a bare number as milliseconds, but keepalived as seconds.
       if field.kind == .duration, let number = UInt64(texts[0]), number > 0 {
         throw value.error("\(key) needs a unit: \(number)s or \(number)ms")
       }

@@ -33,7 +33,7 @@ extension ManifestNode {
     try self.init(expanding: root)
   }
 
-  /// Lazy, because a list of a file's empty lines would take 32 times its size.
+  /// Splits `bytes` into lines lazily. An array could take 32 times the size of a file of newlines.
   private static func lines(of bytes: Bytes) -> some Sequence<Bytes> {
     sequence(state: bytes.startIndex) { start -> Bytes? in
       guard start <= bytes.endIndex else { return nil }
@@ -43,7 +43,8 @@ extension ManifestNode {
     }
   }
 
-  /// Names a common cause that the parser's message hides. It may notice one a few lines late.
+  /// Returns a hint about a common cause of a YAML syntax error, or "". Searches the last three
+  /// lines, because the parser may report the error late.
   private static func hint(for error: YAMLError, _ bytes: Bytes) -> String {
     if case .secondDocument = error { return "; the file must be one document, so delete this ---" }
     guard case .syntax(_, let end, _) = error else { return "" }

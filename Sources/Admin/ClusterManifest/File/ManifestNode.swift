@@ -15,7 +15,7 @@ struct ManifestNode: Sendable {
   }
 
   let content: Content
-  /// For the value of a key, the key's line.
+  /// The line number in the file. For a value in a mapping, this is the line of its key.
   var line: Int?
 
   init(_ content: Content, line: Int? = nil) { (self.content, self.line) = (content, line) }

@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import JSONText
 internal import KeyValueClient
 
-// A permission has the fields of the HTTP API, and `all`.
+// In a manifest, a permission has the same fields as in the HTTP API, plus `all`.
 extension Permission {
   init(_ node: ManifestNode) throws(ManifestError) {
     let bounds = ["key", "prefix", "start", "end"]
@@ -23,7 +23,7 @@ extension Permission {
         access, on: KeyRange(start: start ?? [], end: end.map { .before($0) } ?? .unbounded))
     default: throw node.error("a permission needs either a key, a prefix, start and end, or all")
     }
-    // A template with an unset variable leaves an empty or missing bound.
+    // Require `all: true` for an open range, which an unset template variable could also produce.
     guard all != nil || !range.isOpen else {
       throw node.error(
         "\(range.summary) has an empty or missing bound, so it covers every key on that side; "
@@ -55,7 +55,8 @@ extension Permission {
 extension KeyRange {
   var summary: String { members.map { "\($0.key) \($0.value.inline)" }.joined(separator: " ") }
 
-  /// A prefix of 0xff bytes has no upper bound either, but it is as narrow as any other prefix.
+  /// Whether the range lacks a lower or upper bound. A prefix of 0xff bytes does not count: it has
+  /// no upper bound, but is as narrow as any other prefix.
   fileprivate var isOpen: Bool { start.isEmpty || end == .unbounded && self != .prefix(start) }
 
   fileprivate var members: [ManifestNode.Member] {

@@ -13,7 +13,7 @@ struct AddressPlanner {
   private var plan = ApplyPlan()
   /// The definitions after the steps so far, without drains.
   private var current: [String: Definition] = [:]
-  /// The address that has each resource of `current`.
+  /// Maps each IP address and unit that `current` uses to the service address that uses it.
   private var owners: [String: String] = [:]
 
   static func plan(_ manifest: Manifest, on cluster: ClusterState, prunes: Bool)
@@ -54,7 +54,7 @@ struct AddressPlanner {
     order(pending)
   }
 
-  /// The entry's definition, with what the cluster keeps although the file lacks it.
+  /// The entry's definition, plus the existing balancers that the file omits unless pruning.
   private mutating func desired(_ entry: ManifestAddress) -> Definition {
     var new = entry.definition
     guard let old = cluster.addresses.first(where: { $0.address == new.address }) else {
@@ -123,7 +123,7 @@ struct AddressPlanner {
     var pending = changes
     while !pending.isEmpty {
       let next = pending.remove(at: pending.firstIndex { blockers(of: $0.definition).isEmpty } ?? 0)
-      // If all wait for each other, as in a swap, the owners need an extra step.
+      // In a cycle, such as a swap, first remove the needed IP addresses from their current owners.
       let needed = next.definition.resources
       for owner in blockers(of: next.definition) {
         guard var reduced = current[owner] else { continue }

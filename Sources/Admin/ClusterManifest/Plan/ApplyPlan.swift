@@ -2,7 +2,8 @@ package import AddressDefinition
 
 /// The writes that make a cluster match a manifest, in order.
 ///
-/// A plan is a pure function of the two, so an interrupted run is finished by planning again.
+/// A plan depends only on the manifest and the cluster's state, so planning again completes an
+/// interrupted run.
 package struct ApplyPlan {
   package internal(set) var steps: [ApplyStep] = []
   /// What `--prune` would also do.

@@ -6,7 +6,7 @@ internal import NetworkTypes
 /// One atomic write of a plan.
 package struct ApplyStep {
   enum Operation: Equatable {
-    /// Both definitions are without drains. The drains in force at the write are added then.
+    /// Both definitions omit backend drains. Those in force at the time of the write are kept.
     indirect case define(ServiceAddressDefinition, replacing: ServiceAddressDefinition?)
     case removeAddress(String)
     case addRole(String)
@@ -17,7 +17,7 @@ package struct ApplyStep {
     case removeUser(String)
     case grant(role: String, user: String)
     case revoke(role: String, user: String)
-    /// One without limits is a removal.
+    /// Sets a quota, or removes it if the new one has no limits.
     case quota(Quota, replacing: Quota?)
   }
 

@@ -49,7 +49,7 @@ extension Quota {
     guard !isUnlimited else { throw node.error("a quota needs size, keys or both") }
   }
 
-  /// As a preview shows them.
+  /// The quota's limits, formatted for the plan's list of changes.
   var fields: [(name: String, value: String?)] {
     [
       ("size", size.map { $0 > 0 && $0 % 1024 == 0 ? SizeText.exact($0) : "\($0) B" }),

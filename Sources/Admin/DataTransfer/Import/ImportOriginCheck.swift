@@ -4,10 +4,10 @@ internal import ClientProtocol
 internal import KeyValueClient
 internal import RaftTypes
 
-/// Checks, before an import writes anything, that it would destroy no data of another origin.
+/// Checks, before an import writes anything, that it would overwrite only previously imported data.
 ///
-/// An import leaves no record of itself. But a copy keeps the create revision and the version that
-/// it had in the source, so the source can tell whether it ever had that key in that state.
+/// An import leaves no marker. But an imported key keeps its create revision and version from the
+/// source, so the source's history shows whether the key came from there.
 struct ImportOriginCheck {
   private typealias Pair = (present: KeyValue, item: EtcdClusterReader.KeyValuePair)
 

@@ -8,7 +8,7 @@ internal import RaftTypes
 struct ImportWriter: Sendable {
   let client: KeyValueClient
   let leases: LeaseMirror
-  /// The destination's own keys, which the source must not begin to change.
+  /// Keys that only the destination has and that were not imported. Writing one fails the import.
   let protectedKeys: Set<Bytes>
 
   /// Returns whether the destination's `existing` key already equals etcd's `item`, apart from its

@@ -68,7 +68,7 @@ struct CSVReader: RecordReader {
       width = hasNamedColumns ? (cells.count, used) : nil
       return nil
     }
-    // If other columns follow the value, its overflow can leave nothing but empty cells at the end.
+    // Detect an unquoted separator in a cell. With over two columns, the extra cells may be empty.
     if let width, used > width.named || cells.count > width.cells && width.named > 2 {
       let whole = cells.dropFirst(columns.value).prefix(2).joined(separator: [separator.byte])
       throw RecordParseError(

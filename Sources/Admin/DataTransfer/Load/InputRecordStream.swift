@@ -57,7 +57,7 @@ package struct InputRecordStream: ~Copyable {
 
   mutating func next() throws(CommandFailure) -> LoadRecord? {
     guard let record = try nextRecord() else { return nil }
-    // `check` passes over this, because it may yet find that the input is CSV with a header.
+    // Reject a first row that looks like a header, except in `check`, which may yet detect CSV.
     guard record.number == 0, !isChecking, !isJSON, options.hasHeader == nil, !options.loadsAllRows,
       record.resemblesHeader
     else { return record }

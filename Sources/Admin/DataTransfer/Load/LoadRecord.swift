@@ -10,7 +10,8 @@ struct LoadRecord: Equatable, Sendable {
 
   var bytes: Int { key.count + value.count }
 
-  /// What the record may be in a table besides data, such as "a total". Nil if nothing suggests so.
+  /// Describes what kind of non-data row this looks like, such as "a total". Nil if it is just
+  /// data.
   /// - Parameter header: The cells of the table's header row, if it has one.
   func otherReading(under header: [Bytes]?) -> String? {
     if key.starts(with: "\u{FEFF}".utf8) { return "the start of another file" }

@@ -72,7 +72,7 @@ struct TSVReader: RecordReader {
     }
   }
 
-  /// Throws if the fields would mean something else in a spreadsheet, which escapes nothing.
+  /// Throws if the line means different things as TSV and as a spreadsheet export without escapes.
   private func checkHasOneReading(key: Bytes, value: Bytes) throws(RecordParseError) {
     guard value.indexOfByte(of: Self.tab) == nil else {
       throw RecordParseError(

@@ -14,8 +14,8 @@ struct DataDirectoryOptions: ParsableArguments {
 
   var data: String { given ?? Self.defaultData }
 
-  /// The data directory for commands that act on one member. The installed node comes before the
-  /// default, which any user may have created in the working directory.
+  /// The data directory for commands that act on one member. The installed node's directory takes
+  /// precedence over `./quoin-data`, which any user could have created.
   var memberDirectory: String { given ?? InstalledNode.directory ?? Self.defaultData }
 
   /// The `--data` argument to include in a suggested command. Empty if none was given.

@@ -26,7 +26,8 @@ struct ClusterRaiseRevisionCommand: AsyncParsableCommand {
     let client = try connection.client(dialer: Dialer())
     let nodes = try await client.status().nodes
     let current = nodes.map(\.revision).max() ?? Revision(0)
-    // A node names the revision that its backups call for, in case this clock is behind them.
+    // A node's `rolledBack` message contains the minimum revision that its backups require. Use it
+    // if this machine's clock gives a lower one.
     let required = nodes.flatMap(\.conditions).filter { $0.code == .rolledBack }
       .flatMap { $0.message.split(separator: " ").compactMap { UInt64($0) } }
     let byClock = Store.raisedRevision(at: UInt32(clamping: time(nil)), after: current)

@@ -98,7 +98,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
       await launcher.undo()
       throw error
     }
-    // A node that was already running may have been started without the restriction.
+    // `users` applies only to the nodes started here, not to any that were already running.
     let imposed = launcher.children.count == cluster.nodes.count ? users : nil
     try printQuickStart(cluster, users: cluster.nodes[0].file.users ?? imposed, dialer: dialer)
     guard !launcher.children.isEmpty else {
@@ -119,7 +119,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
     return files
   }
 
-  /// Whom the nodes serve if their files do not say.
+  /// The local users that a node accepts if its node.yaml has no `listen.users`. Nil for no limit.
   private func defaultUsers(of cluster: LocalCluster) throws(CommandFailure) -> ListenUsers? {
     let files = cluster.nodes.map(\.file)
     let isRestricted = files.contains { $0.users == .owner }
@@ -131,7 +131,7 @@ struct ClusterUpCommand: AsyncParsableCommand {
           + "; omit --plain, or recreate it with --fresh, which deletes its data", status: .usage)
     }
     if isRestricted { return .owner }
-    // TLS alone keeps nobody out.
+    // TLS does not restrict access unless authentication is enabled too.
     let hasUsers =
       RootPassword(in: cluster.directory).exists
       || cluster.nodes.contains { FileKind.of($0.data + "/users-sign-in") != .missing }

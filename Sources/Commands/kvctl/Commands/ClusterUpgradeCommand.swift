@@ -33,7 +33,7 @@ struct ClusterUpgradeCommand: AsyncParsableCommand {
     let before = try await client.status()
     if force { try confirm(before) }
     let level = try await client.upgrade(force: force && before.newestLevel >= .durationUnits)
-    // An old leader reports success, because it knows no later level.
+    // A leader on an older release reports success at the highest level that it supports.
     if level < .newest {
       let advice =
         "to reach level \(FeatureLevel.newest.number), upgrade kvnode on every node, and run this "

@@ -47,7 +47,8 @@ struct CompactCommand: AsyncParsableCommand {
         Terminal.printError("nothing was discarded: up to 1000 revisions are kept; see --keep")
       }
       if keep == 1, try await Self.staysAtMemoryLimit(client) {
-        // A deletion is kept while its revision is the oldest, and puts cannot start another one.
+        // Keys deleted in the latest revision are freed only once a newer revision exists. Puts
+        // fail at the memory limit, so create one by raising the revision.
         try await client.raiseRevision(to: compacted.next)
         oldest = try await Self.compact(client, keeping: 1)
         if try await Self.staysAtMemoryLimit(client) {
@@ -94,7 +95,7 @@ struct CompactCommand: AsyncParsableCommand {
       try await client.compact(before: wanted)
       return wanted
     } catch {
-      // A history that is short enough requires no permission.
+      // Nothing needed compacting, so the missing permission is not an error.
       if error.code == .permissionDenied, wanted == present { return present }
       // Another compaction may have gone further in the meantime.
       guard error.code == .compacted, let oldest = try await client.node().oldestRevision else {

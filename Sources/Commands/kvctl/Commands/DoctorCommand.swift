@@ -97,7 +97,7 @@ struct DoctorCommand: AsyncParsableCommand {
       endpoints = try ClusterResolver(own, connection.access).authenticated(dialer: dialer)
     } else {
       do { endpoints = try connection.resolvedWithoutVIPCheck(dialer: dialer) } catch {
-        // The machine's own checks explain a port that is taken, or an invalid configuration.
+        // Continue without endpoints: the host checks diagnose a busy port or a bad configuration.
         guard error.status == .unavailable else { throw error }
         return Subject(
           endpoints: [], dialer: dialer, nodes: nodes, failure: nodes.isEmpty ? nil : error)
@@ -126,7 +126,7 @@ struct DoctorCommand: AsyncParsableCommand {
     return cluster
   }
 
-  /// Keeps an earlier status if there is no new one.
+  /// Fetches the cluster's status. On failure, keeps the previous status if there is one.
   private func refresh(_ cluster: inout Subject) async {
     do throws(CommandFailure) {
       var view = try await MergedClusterStatus.gather(

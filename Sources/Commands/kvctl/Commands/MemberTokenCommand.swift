@@ -50,7 +50,7 @@ struct MemberTokenCommand: AsyncParsableCommand {
     let number = node?.number ?? (taken.max() ?? 0) + 1
     let token = try own.certificateDirectory.makeToken(for: number, at: address, Date())
     let command = (own.isInstalled ? "kvctl setup --join " : "kvnode join ") + token.text
-    // The token is useful without this advice, which setup repeats after the join.
+    // Ignore a failure: the standby flags are only a hint, and `kvctl setup --join` prints it too.
     let flags = try? await StandbyRequirements(of: NodeID(number), in: client)
       .flags(beyond: .init(newMachineBeside: Endpoint(address)?.host ?? ""))
     let json = JSONWriter.object {

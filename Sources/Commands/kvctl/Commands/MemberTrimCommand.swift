@@ -37,7 +37,7 @@ struct MemberTrimCommand: AsyncParsableCommand {
   }
 }
 
-/// Lets the Helm chart's hooks authenticate, whatever has become of root's password.
+/// Lets the Helm chart's hooks authenticate with the cluster's CA, even if root's password changed.
 struct SecretOption: ParsableArguments {
   @Option(
     help: ArgumentHelp(

@@ -19,7 +19,8 @@ struct NodeTurnCommand: AsyncParsableCommand {
         kvctl node turn --wait 30m -- apt-get -y upgrade
       """)
 
-  /// The two steps of quoin-kvnode.service.
+  /// The hook of quoin-kvnode.service that runs this command: `stop` takes the cluster-wide restart
+  /// lock (the turn), and `start` releases it.
   enum UnitStep: String, ExpressibleByArgument { case stop, start }
 
   @OptionGroup var turn: TurnOptions
@@ -79,7 +80,7 @@ struct NodeTurnCommand: AsyncParsableCommand {
       throw CommandFailure("\(error)", status: .negative)
     }
     InterruptSignal.watch()
-    // After `shutdown -r +5`, the turn must last until the machine goes down.
+    // If the command scheduled a shutdown (`shutdown -r +5`), hold the restart lock until then.
     while !wasScheduled, SystemdController.hasScheduledShutdown, !InterruptSignal.isRequested {
       try await Task.sleep(for: .milliseconds(200))
     }

@@ -59,7 +59,7 @@ struct RestoreCommand: AsyncParsableCommand {
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
-  /// Nil if the running cluster is not to be changed.
+  /// The keys to restore in the running cluster, or nil without `--prefix` or `--single-key`.
   private var selection: KeySelection? {
     get throws {
       (singleKey ?? prefix) == nil ? nil : try KeySelection(key: singleKey, prefix: prefix)
@@ -164,7 +164,8 @@ struct RestoreCommand: AsyncParsableCommand {
     return (state.store, state.descriptor)
   }
 
-  /// An earlier epoch is the cluster's own past. A later or parallel one is a copy, as in a drill.
+  /// Throws unless the backup is from the running cluster's current or an earlier recovery epoch. A
+  /// later or parallel epoch belongs to a copy of the cluster, such as one from a recovery drill.
   private func checkOrigin(_ origin: ClusterID, of client: KeyValueClient) async throws {
     let running = try await client.status().cluster
     guard origin != running, origin.number != running.number || origin.epoch >= running.epoch

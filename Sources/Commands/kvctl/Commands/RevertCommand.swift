@@ -47,7 +47,7 @@ struct RevertCommand: AsyncParsableCommand {
 
   private var selection: KeySelection {
     get throws {
-      // Users guess `--key users/1`, but that option is the private key of --cert.
+      // Name the right flag, because users try `--key users/1`, which is the TLS key file.
       guard let keys else { throw ValidationError("Specify a prefix, or --single-key KEY.") }
       return try KeySelection(keys, isPrefix: prefix, isKey: singleKey)
     }
@@ -66,7 +66,7 @@ struct RevertCommand: AsyncParsableCommand {
     do throws(ClientError) {
       if let at { past = try await client.moment(at: at.time).revision }
     } catch {
-      // Exit status 3 would say that there was nothing to revert.
+      // Exit with 1, because the usual 3 for `notFound` means that there was nothing to revert.
       guard error.code == .notFound else { throw error }
       throw CommandFailure(error.message)
     }

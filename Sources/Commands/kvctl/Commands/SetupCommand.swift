@@ -396,7 +396,7 @@ struct SetupCommand: AsyncParsableCommand {
 
   /// Loads the backup given by `--restore`, or returns nil without that option. Throws if the
   /// original cluster may still be running.
-  /// - Parameter isCopy: set if it may be running, and the operator has chosen to go on.
+  /// - Parameter isCopy: set if the original may be running, but `--ignore-running` was given.
   private func makeRestorer(on host: String, isCopy: inout Bool, dialer: Dialer) async throws
     -> SnapshotRestorer?
   {

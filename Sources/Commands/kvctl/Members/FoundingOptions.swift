@@ -27,7 +27,7 @@ struct FoundingOptions: ParsableArguments {
       throw ValidationError("--founders and --secret need each other, and --node needs both.")
     }
     guard isUsed else { return }
-    // With fewer, the others could not admit a founder that has lost its disk.
+    // At least three, so that a quorum remains to readmit a founder that has lost its disk.
     guard (3...9).contains(hosts.count), Set(hosts).count == hosts.count,
       hosts.allSatisfy({ Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil })
     else {

@@ -2,7 +2,7 @@ internal import JSONText
 
 /// The result of `kvctl setup`.
 struct SetupReport {
-  /// Nil in the dry run of a join.
+  /// This machine's node ID. Nil in the dry run of a join, which has not been assigned one.
   let node: UInt64?
   var changes: [String]
   var lines: [String]
@@ -11,7 +11,7 @@ struct SetupReport {
   /// The flags that this machine lacks to be a standby. Nil if they were not determined.
   var standbyFlags: [String]?
 
-  /// The founders without which the cluster cannot be founded yet.
+  /// The initial members that must still start before the cluster can be bootstrapped.
   var absentFounders: [String] = []
   var isDryRun = false
 
@@ -26,7 +26,7 @@ struct SetupReport {
     }
   }
 
-  /// A run on a machine that already was a node, which lists its changes.
+  /// The report for rerunning setup on a machine that is already a node.
   static func repeated(on node: UInt64, changes: [String]) -> SetupReport {
     let outcome = changes.isEmpty ? "nothing was changed" : "changes:"
     return SetupReport(

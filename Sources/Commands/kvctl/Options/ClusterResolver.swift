@@ -64,7 +64,8 @@ struct ClusterResolver {
     if InstalledNode.isAccessDenied {
       ExitHandler.hint.withLock { $0 = "on a member, run kvctl as root, or use kvctl login URL" }
     }
-    // This user cannot see whether the cluster has TLS, and the VIP may lead to another host.
+    // A non-root user cannot tell whether the cluster has TLS, so send credentials only over
+    // loopback: the VIP may be held by another host.
     if nodes.isEmpty { dialer.keepSecretsOnLoopback() }
     return found.filter { $0.isLocal || nodes.isEmpty || nodes.contains($0) }
   }
@@ -75,7 +76,7 @@ struct ClusterResolver {
     guard dialer.credentials.current == nil else { return found }
     let user = try access.userName
     let token = user == nil ? try LoginTokenFile.token(for: found) : nil
-    // Before the prompt for a password that could not be sent.
+    // Check that credentials may be sent to these endpoints before prompting for a password.
     if user != nil || token != nil {
       try dialer.checkSecrets(for: found)
     }
@@ -84,8 +85,8 @@ struct ClusterResolver {
     return found
   }
 
-  /// Returns `found`, after other endpoints of the same cluster if none of them responds. The
-  /// endpoints of `--endpoints` get no addition, so that they can be tested.
+  /// Returns `found`, preceded by fallback endpoints of the same cluster if none of `found`
+  /// responds. `--endpoints` disables the fallback, so that users can test a specific node.
   /// - Parameter checksVIP: Whether to omit a discovered VIP that another cluster may hold.
   func usable(_ found: [Endpoint], checksVIP: Bool = true, dialer: Dialer) throws(CommandFailure)
     -> [Endpoint]
@@ -99,7 +100,7 @@ struct ClusterResolver {
       let lists = [found, others].map { $0.map(\.description).joined(separator: ", ") }
       Terminal.printError("cannot reach the cluster at \(lists[0]); using \(lists[1])")
     }
-    // A watch or a lock outlasts the outage, and may outlast the node that it fell back to.
+    // Keep the original endpoints too: a long watch or lock needs them if the fallback node fails.
     var usable = (others ?? []) + found
     guard checksVIP || isNamed else { return usable }
     if !isNamed {

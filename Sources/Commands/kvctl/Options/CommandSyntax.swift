@@ -34,8 +34,8 @@ struct CommandSyntax: Decodable {
     self = try JSONDecoder().decode(Document.self, from: Data(command._dumpHelp().utf8)).command
   }
 
-  /// Whether `check` might reject the words. Describing a command takes as long as a whole put, so
-  /// the usual command line does without.
+  /// A cheap test of whether `check` might reject the arguments. It lets most command lines skip
+  /// building a `CommandSyntax`, which takes as long as a whole `kvctl put`.
   static func needsCheck(_ words: ArraySlice<String>) -> Bool {
     let names = words.prefix { $0 != "--" }.compactMap(option).map { $0.name.trimmingPrefix("no-") }
     let mayRepeat = names.contains { name in
@@ -63,7 +63,7 @@ struct CommandSyntax: Decodable {
         throw ValidationError("Specify --\(earlier) or \(spelling), not both.")
       }
       guard let value = attached ?? rest.popFirst() else { return }
-      // KeySelection decides, because with --all an empty bound is meant.
+      // Leave empty range bounds to `KeySelection`, which allows them with --all.
       let selectsKeys =
         ["prefix", "start", "end"].contains(name) && self.parameter(named: "all") != nil
       guard selectsKeys || !parameter.isEmpty(value) else {

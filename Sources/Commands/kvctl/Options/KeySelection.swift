@@ -10,7 +10,7 @@ struct KeySelection {
   /// Whether the selection extends to the first or the last key only because a bound is missing.
   let isOpen: Bool
 
-  /// Takes one of the three forms.
+  /// Throws unless exactly one of a key, a prefix or a range (`start`, `end`) is given.
   init(
     key: KeyArgument? = nil, prefix: KeyArgument? = nil, start: KeyArgument? = nil,
     end: KeyArgument? = nil
@@ -29,7 +29,8 @@ struct KeySelection {
     }
   }
 
-  /// Takes an argument that is a prefix by default, unless it looks like a whole key.
+  /// Treats `argument` as a prefix unless `isKey` is set. An argument that ends in a letter or
+  /// digit is ambiguous, and throws unless one of the two flags is set.
   init(_ argument: KeyArgument, isPrefix: Bool, isKey: Bool) throws {
     let last = String(decoding: argument.bytes, as: UTF8.self).last
     guard isPrefix || isKey || last?.isLetter != true && last?.isNumber != true else {

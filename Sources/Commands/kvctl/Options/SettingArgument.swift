@@ -3,7 +3,7 @@ internal import NodeConfig
 
 /// A key of node.yaml and its value, as in `history.keep=48h`.
 struct SettingArgument: Sendable {
-  /// Other options of `kvctl setup` decide these.
+  /// The keys that `--set` rejects, because other options of `kvctl setup` determine them.
   private static let reserved: [ConfigurationKey] = [
     .nodeID, .nodeData, .nodeName, .nodeWitness, .listenClient, .listenPeer, .clusterFounders,
     .clusterSecret,

@@ -16,9 +16,9 @@ enum ExitHandler {
   /// The saved context whose CA this command trusts, if any.
   static let context = Mutex<SavedClusterContext?>(nil)
 
-  /// If a saved context is in use, replaces the generic untrusted-certificate advice in `message`
-  /// with the `kvctl login` command that updates the context's CA. After a logout, the context
-  /// still keeps root on a member from using the node's certificates, so it says how to leave it.
+  /// Adds advice about the saved context to `message`. For an untrusted certificate, it names the
+  /// `kvctl login` command that updates the context's CA. For missing credentials, it suggests
+  /// leaving the context, which keeps root on a member from using the node's certificates.
   static func advice(_ message: String, in context: SavedClusterContext?) -> String {
     guard let context, let url = context.urls.first else { return message }
     if message.contains("authentication is required"),

@@ -27,7 +27,8 @@ enum SecretArguments {
       guard let start = start(ofSecretAt: index, in: arguments),
         let text = CommandLine.unsafeArgv[index + 1]
       else { continue }
-      // Counted from the end, and bounded, because invalid UTF-8 has another length in the copy.
+      // Measure the secret from the end of the argument and cap its length, because invalid UTF-8
+      // makes the Swift string's length differ from that in argv.
       let count = min(word[start...].utf8.count, strlen(text))
       memset(text + strlen(text) - count, Int32(UInt8(ascii: "x")), count)
     }

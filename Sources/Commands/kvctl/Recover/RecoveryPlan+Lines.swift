@@ -71,7 +71,7 @@ extension RecoveryPlan {
     ]
   }
 
-  /// The voters without a directory. The other `lostVoters` have one that lacks entries.
+  /// The lost voters whose data directory was not given, as opposed to given but missing entries.
   private var absentVoters: [NodeID] {
     lostVoters.filter { id in !copies.contains { $0.node == id } }
   }

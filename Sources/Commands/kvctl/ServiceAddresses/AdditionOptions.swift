@@ -10,7 +10,7 @@ struct AdditionOptions: ParsableArguments {
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
-  /// Stores what `plan` makes of the current definition, and reports the settings that it replaces.
+  /// Stores the definition that `plan` derives from the current one, and prints replaced settings.
   func add(
     _ address: String, dialer: Dialer, _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
   ) async throws {

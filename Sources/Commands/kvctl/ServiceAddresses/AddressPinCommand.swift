@@ -96,8 +96,8 @@ struct AddressPinCommand: AsyncParsableCommand {
     }
   }
 
-  /// Pins several addresses at once, because each is first probed for seconds. One that this host
-  /// cannot serve does not keep the others down.
+  /// Pins the addresses concurrently, because each needs a conflict probe of several seconds.
+  /// Returns the errors by address; one failure does not stop the other pins.
   private static func pin(_ addresses: [String], by client: KeyValueClient) async -> [String:
     ClientError]
   {
@@ -133,7 +133,7 @@ extension ConnectionOptions {
     guard let endpoint = found.first, found.count == 1 else {
       throw CommandFailure("--force acts on one node: \(advice)", status: .usage)
     }
-    // A saved endpoint is usually the VIP, for which the deadline would pass in vain.
+    // A saved endpoint is usually the VIP, which is down without a quorum. Probe it to fail fast.
     if endpoints == nil {
       let result = await dialer.client(endpoint, within: timeout.duration).probe(endpoint)
       guard !result.isAbsent else {

@@ -39,7 +39,7 @@ struct AddressUnpinCommand: AsyncParsableCommand {
     }
   }
 
-  /// Rejects a confirmation that the cluster's own knowledge contradicts.
+  /// Rejects `--host-is-off` if that node is not the holder, or reports that it serves the address.
   func checkHostIsOff(for found: ServiceAddressList.Address) throws(CommandFailure) {
     guard let hostIsOff, found.pin != nil, let holder = found.holder?.number else { return }
     guard holder == hostIsOff.number else {

@@ -160,7 +160,8 @@ struct BalancerCommand: AsyncParsableCommand {
         let others = current.balancers.filter { $0.listener != listener }
         isUnused =
           others.isEmpty && ["unit", "hook", "check", "group"].allSatisfy { current[$0] == nil }
-        // An unused address keeps its balancer to the end, or clients would reach the holder.
+        // If the address will be deleted, leave its last balancer in place until then. Otherwise
+        // clients would briefly connect to the holder's own port instead of a backend.
         if !isUnused { current.balancers = others }
       }
       if isUnused {

@@ -43,7 +43,7 @@ struct BalancerDrainCommand: AsyncParsableCommand {
           count.map { "still has \(NumberFormat.counted($0, "connection"))" }
           ?? "its connection count is unknown: no holder reports one at weight 0"
       } catch {
-        // A long wait must outlast an election.
+        // Keep waiting while the cluster is unavailable, as during a leader election.
         guard CommandFailure.Status(error) == .unavailable else { throw error }
         state = "its connection count is unknown: \(error.message)"
       }

@@ -25,7 +25,8 @@ struct BalancerReport {
     address.balancers.first { $0.listener == balancer.listener }
   }
 
-  /// The holder's remark covers all balancers of the address, so it fits only a single one.
+  /// The backend health summary. The holder's health message describes the whole address, so it is
+  /// used only if the address has a single balancer.
   private var state: String? {
     guard address.balancers.count > 1 else {
       return list.nodes.first { $0.id == address.holder }?.health

@@ -19,7 +19,8 @@ struct ClearOption: ParsableArguments {
     }
   }
 
-  /// An address with one balancer also has that balancer's fields, as in the API.
+  /// Resets the settings named by `--clear`. As in the HTTP API, balancer settings are accepted
+  /// only if the address has exactly one balancer.
   func apply(to definition: inout ServiceAddressDefinition) throws {
     let hasOneBalancer = definition.balancers.count == 1
     for name in names {

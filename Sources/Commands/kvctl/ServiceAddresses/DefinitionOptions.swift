@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import ClientProtocol
 internal import KeyValueClient
 
-/// The rows of a field table that a command offers as options.
+/// Selects which of `Record.fields` a command offers as command-line options.
 protocol OptionFields: Sendable {
   associatedtype Record: DefinitionRecord
   static func includes(_ key: String) -> Bool
@@ -13,7 +13,7 @@ enum AddressFields: OptionFields {
   static func includes(_ key: String) -> Bool { key != "address" }
 }
 
-/// The settings of its address that a balancer often needs from the start.
+/// The service address settings that `balancer add` and `balancer set` also accept.
 enum BalancerAddressFields: OptionFields {
   typealias Record = ServiceAddressDefinition
   static func includes(_ key: String) -> Bool { ["source", "nodes"].contains(key) }

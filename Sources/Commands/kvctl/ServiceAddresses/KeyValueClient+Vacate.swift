@@ -16,7 +16,7 @@ extension KeyValueClient {
   ) async throws(CommandFailure) -> Bool {
     let list: ServiceAddressList
     do { list = try await serviceAddresses() } catch {
-      // A release without this route has no service addresses.
+      // An older server without this API endpoint has no service addresses.
       if error.code == .notFound { return false }
       throw CommandFailure(
         "nothing was changed, because the service addresses of node \(member.number) could not be "

@@ -22,7 +22,7 @@ extension OutputOptions {
 }
 
 extension DefinitionWarnings {
-  /// Does not fail, because the definitions are already stored.
+  /// Prints and returns warnings. Never throws, because the definitions are already stored.
   @discardableResult
   static func print(for definitions: [ServiceAddressDefinition], in client: KeyValueClient) async
     -> [String]

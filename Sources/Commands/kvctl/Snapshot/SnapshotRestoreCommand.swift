@@ -166,8 +166,8 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
   /// Warns if members of the original cluster are still running. This is not an error, because this
   /// command starts no node and replaces no data.
   private func isBesideOriginal(_ snapshot: SnapshotDescriptor) async throws -> Bool {
-    // Only the first member probes: it may already run when the others are restored, and would be
-    // mistaken for a member of the original. The restore ID carries its result.
+    // Probe only when restoring the first member, and pass the result on in the restore ID. A later
+    // probe could mistake that restored member for a node of the original cluster.
     if let restoreId { return restoreId.hasSuffix(Self.copySuffix) }
     guard !newCluster else { return false }
     return try await MemberLivenessSurvey(probing: snapshot.membership, dialer: Dialer())

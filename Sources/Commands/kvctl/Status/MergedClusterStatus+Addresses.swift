@@ -4,9 +4,9 @@ internal import KeyValueClient
 internal import RaftTypes
 
 extension MergedClusterStatus {
-  /// Lists the service addresses if the status lacks them because the leader's report was late, or
-  /// if a new leader is still waiting for their reports.
-  /// - Parameter isRequired: if false, the leader's conditions are enough should the request fail.
+  /// Fetches the service addresses if the status lacks them because the leader's report was late,
+  /// or if a new leader is still waiting for their holders' reports.
+  /// - Parameter isRequired: whether to throw if the request fails, instead of keeping the status.
   mutating func completeAddresses(
     isRequired: Bool, by connection: ConnectionOptions, timeout: Duration, dialer: Dialer
   ) async throws {

@@ -22,7 +22,7 @@ struct StatusScreen {
     let warnings = listed(assessment.problems.filter { !$0.isOutage }).map {
       Terminal.styled($0, .yellow)
     }
-    // The health line is about the quorum, so it is not the worst news if only an address is down.
+    // Put an address outage first, because the health line covers only the quorum and may be green.
     let isAddressOutage = [.vipDown, .addressDown].contains(assessment.verdict)
     let head = isAddressOutage ? outages + [healthLine] : [healthLine] + outages
     let summary =
@@ -33,7 +33,8 @@ struct StatusScreen {
       + (warnings.isEmpty ? [] : [""] + warnings)
   }
 
-  /// Limits the lines about service addresses, and omits the one that the health line shows.
+  /// Formats `problems`, with at most `Limits.statusAddresses` about service addresses. Omits a
+  /// lost quorum, which the health line already shows.
   private func listed(_ problems: [ClusterAssessment.Problem]) -> [String] {
     let general = problems.filter { $0.address == nil && $0.code != .noQuorum }
     let addresses = problems.filter { $0.address != nil }
@@ -43,7 +44,7 @@ struct StatusScreen {
     } + (rest > 0 ? ["and \(rest) more: see kvctl address ls"] : [])
   }
 
-  /// The remedies for the worst problem and, without a leader, for the addresses.
+  /// The remedy for the worst outage. Without a leader, also that for the first address outage.
   private var adviceLines: [String] {
     guard let worst = assessment.problems.first, worst.isOutage else { return [] }
     guard status.leader == nil else { return ["next     \(worst.remedy)"] }
@@ -155,8 +156,8 @@ struct StatusScreen {
     return learners.isEmpty ? [] : ["lag      " + learners.joined(separator: ", ")]
   }
 
-  /// The upgrade status. Empty if the cluster is at the newest feature level, or has no leader: a
-  /// restarted node needs one before it can apply the latest raise.
+  /// The upgrade status. Empty if the cluster is at the newest feature level. Also empty without a
+  /// leader, because a restarted node may then report an outdated level.
   private var levelLines: [String] {
     guard status.leader != nil, status.level < status.newestLevel else { return [] }
     let outdatedNodes = status.behindNewest.map { "\($0)" }.joined(separator: ", ")

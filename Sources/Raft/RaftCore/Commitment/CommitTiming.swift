@@ -11,7 +11,7 @@ struct CommitTiming: Hashable, Sendable {
   private(set) var latency = TimeSpan.zero
   private var commit = LogIndex.zero
   private var timedIndex = LogIndex.zero
-  /// Nil once `timedIndex` has committed.
+  /// When the measurement of `timedIndex`'s commit latency began. Nil once it has committed.
   private var timedSince: Instant?
   private var waited = TimeSpan.zero
 

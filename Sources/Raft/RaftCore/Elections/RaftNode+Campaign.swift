@@ -34,8 +34,8 @@ extension RaftNode {
     tally(campaign)
   }
 
-  /// Starts an election in the next term. The requests leave, the node's own vote counts and the
-  /// timer starts once that vote is durable.
+  /// Starts an election in the next term. Only once this node's vote for itself is durable are the
+  /// vote requests sent, that vote counted and the election timer started.
   mutating func campaign(isTransfer: Bool) {
     if isLeader { stepDown() }
     rejectForwardedReads()
@@ -93,7 +93,7 @@ extension RaftNode {
       role = .candidate(campaign)
       tally(campaign)
     } else if role.follower != nil {
-      // The vote leaves only now, and its candidate needs time to announce a win.
+      // The vote is sent only now, so restart the election timer to give the candidate time to win.
       let deadline = nextElectionDeadline() + syncTime
       role.follower?.deadline = deadline
     }

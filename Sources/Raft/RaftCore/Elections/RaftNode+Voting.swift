@@ -23,8 +23,8 @@ extension RaftNode {
   }
 
   mutating func handlePreVote(_ request: VoteRequest, from candidate: NodeID) {
-    // While votes are on their way, a pre-vote would start an election that deposes their winner.
-    // An entry of this term shows that the election is over.
+    // Ignore pre-votes while other voters may still be syncing their votes, because a new election
+    // would depose the winner. If the sender has an entry of this term, that election is over.
     let awaitsVoters = now < awaitsVotersUntil && request.lastLog.term < term
     guard !isSavingHardState, !awaitsVoters else { return }
     let granted =

@@ -30,7 +30,7 @@ struct LogSlots: Sendable {
   private(set) var evictedCount = 0
   private var evictedWeight = 0
 
-  /// - Parameter unloaded: As `RecoveredRaftState.unloadedWeights`.
+  /// - Parameter unloaded: For each leading slot, its size if its body was left on disk, or else 0.
   init(_ slots: [LogSlot], unloaded: [UInt32] = []) {
     for (slot, weight) in zip(slots, unloaded) {
       appendedWeight += Int(weight)

@@ -24,7 +24,7 @@ public struct RaftLog: Hashable, Sendable {
 
   private var durability: DurabilityTracker
 
-  /// The entries up to here that are not in memory were left on disk at startup.
+  /// The last index whose entry body startup may have left on disk instead of loading it.
   package let unloadedThrough: LogIndex
 
   /// Creates the log from slots recovered from disk.
@@ -32,7 +32,7 @@ public struct RaftLog: Hashable, Sendable {
     self.init(base: base, slots: slots, unloaded: [])
   }
 
-  /// - Parameter unloaded: As `RecoveredRaftState.unloadedWeights`.
+  /// - Parameter unloaded: For each leading slot, its size if its body was left on disk, or else 0.
   init(base: LogPosition, slots: [LogSlot], unloaded: [UInt32]) {
     self.base = base
     self.slots = LogSlots(slots, unloaded: unloaded)

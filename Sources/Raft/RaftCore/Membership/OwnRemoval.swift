@@ -1,18 +1,19 @@
 package import RaftTypes
 
-/// How far a leader is with a membership change that takes away its own vote. Such a leader must
-/// step down the moment the change commits, with requests in flight. So it transfers leadership
-/// first if it can, and leaves the change to its successor.
+/// The state of a membership change that removes the leader's own vote. The leader would have to
+/// step down on commit, with requests in flight, so it first tries to transfer leadership and
+/// leaves the change to its successor.
 enum OwnRemoval: Hashable, Sendable {
   case notRequested
   case deferred(successor: NodeID)
-  /// The transfer has failed. This ends with the next configuration, so that it cannot let a later
-  /// replacement skip its transfer.
+  /// The transfer failed, so the leader may remove itself. Reset when the next configuration is
+  /// appended, so that a later removal attempts its own transfer.
   case permitted
 }
 
 extension RaftNode {
-  /// While this is not nil, the caller must transfer leadership or report that it could not.
+  /// The node that should take over before this leader is removed. While it is set, the caller must
+  /// transfer leadership or call `transferBeforeRemovalFailed`.
   package var successorBeforeRemoval: NodeID? {
     if case .deferred(let successor)? = role.leadership?.ownRemoval { successor } else { nil }
   }
@@ -20,8 +21,8 @@ extension RaftNode {
   /// The request whose membership change has been accepted, but not appended.
   package var pendingChangeRequest: RequestID? { role.leadership?.pendingChange?.requestID }
 
-  /// A requested change is rejected, for its caller to repeat until the request's deadline. An
-  /// automatic step has no deadline, so it goes ahead.
+  /// Handles a failed transfer. A client's membership change is rejected, to be retried until its
+  /// deadline. A change that the leader began itself has no deadline, so it proceeds anyway.
   package mutating func transferBeforeRemovalFailed() {
     guard successorBeforeRemoval != nil else { return }
     let isRequested = role.leadership?.pendingChange != nil
@@ -29,7 +30,7 @@ extension RaftNode {
     rejectPendingChange(.notLeader)
   }
 
-  /// Returns whether `next` must wait for a transfer.
+  /// Returns whether `next` removes this leader's vote and must wait for a leadership transfer.
   mutating func deferOwnRemoval(by next: Membership) -> Bool {
     guard defersOwnRemoval, !next.voters.contains(id) else { return false }
     if role.leadership?.ownRemoval == .notRequested, hasFitSuccessor, let successor,

@@ -13,7 +13,8 @@ extension RaftNode {
       else { throw .changeUnderWay }
       let next = try membership.applying(by: change)
       guard needsProbe(next) else { return reconfigure(next, requestID) }
-      // A probe would wait for the transfer, whose drain would wait for this request.
+      // Avoid a deadlock: this change would wait for the pending leadership transfer, which itself
+      // waits for in-flight requests such as this one.
       guard successorBeforeRemoval == nil else { throw .changeUnderWay }
       role.leadership?.ownRemoval = .notRequested
       let pending = PendingMembershipChange(next: next, requestID: requestID, probe: beginProbe())

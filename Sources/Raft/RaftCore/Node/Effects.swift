@@ -244,7 +244,7 @@ extension Effects {
     /// unable to commit such an entry without that follower.
     public var snapshotWanted = false
     public var transfer: LeaderTransferOutcome?
-    /// Set if the leader has resigned because this node's disk kept it from committing.
+    /// Set when this leader resigns: the node, possibly itself, whose disk blocked its commits.
     package var resignedForDiskOf: NodeID?
     /// The log index at which the voters' state hashes differ and no quorum agrees. The correct
     /// state is unknown, so the cluster must stop.

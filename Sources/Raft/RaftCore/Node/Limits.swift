@@ -23,8 +23,8 @@ public struct Limits: Hashable, Sendable {
   /// Maximum bytes of uncommitted entries on the leader. Further proposals are rejected as
   /// `overloaded`.
   public var uncommittedBytes = 64 << 20
-  /// Further uncommitted bytes for small proposals, so that a flood of large ones does not make
-  /// lease renewals and locks fail.
+  /// Bytes beyond `uncommittedBytes` that only small proposals may use, so that a flood of large
+  /// ones does not make lease renewals and locks fail.
   package var uncommittedReserve = 0
   static let smallProposalBytes = 4 << 10
   /// Maximum bytes of entries retained before the latest snapshot, so that a slightly lagging
@@ -59,8 +59,8 @@ public struct Limits: Hashable, Sendable {
   /// How long a leader may commit nothing before it looks for a failed disk. An entry can wait for
   /// two of the slowest syncs: the one in progress, and its own.
   static let commitStall = TimeSpan.seconds(5)
-  /// How long a leader that has resigned leaves elections to the others. They need four of the
-  /// slowest syncs.
+  /// How long a resigned leader refrains from campaigning. The other voters may need four times
+  /// `slowestSync` to elect a successor.
   static let resignation = TimeSpan.seconds(10)
 
   public init() {}

@@ -13,7 +13,8 @@ extension RaftNode {
       let isWaiting = mayCampaign || wantsRepair || follower.leader != nil
       return min(readDeadline, isWaiting ? follower.deadline : .distantFuture)
     case .preCandidate(let campaign), .candidate(let campaign):
-      // No timer runs while the vote is saved, but callers may skip ahead to this deadline.
+      // The election timer starts only once the vote is durable. Return a finite time until then,
+      // because callers may advance their clock to this deadline.
       return campaign.deadline == .distantFuture ? now + Limits.commitStall : campaign.deadline
     case .leader(let leadership):
       return min(leadership.heartbeatDue(settings), leadership.transfer.deadline)

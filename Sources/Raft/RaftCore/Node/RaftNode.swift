@@ -45,7 +45,8 @@ public struct RaftNode: Hashable, Sendable {
   /// This term's election, if it has timed out. A vote that a slow disk delayed can still win it,
   /// until this node enters another term or follows a leader.
   var timedOutElection: Campaign?
-  /// The distant future once a leader is known, because no election then waits for the sync.
+  /// When the term or vote last changed, used to time the sync that persists it. `.distantFuture`
+  /// once a leader is known, because no election then waits for that sync.
   var hardStateChangedAt = Instant(nanoseconds: 0)
   /// After a slow sync of its vote, a node ignores pre-votes until this time, unless it follows a
   /// leader first. The other voters' syncs may take longer still.
@@ -84,8 +85,8 @@ public struct RaftNode: Hashable, Sendable {
   /// repair requests. Nil before the first round.
   var corruptPeers: SortedMap<LogIndex, [NodeID]>?
   let possiblyTornFrom: LogIndex?
-  /// The end of the log before the disk lost its last entries, or the origin. The node may have
-  /// acknowledged them, so no shorter log gets its vote, its own included.
+  /// The last log position before the disk lost entries, or `.origin` if it lost none. This node
+  /// may have acknowledged them, so it votes for no candidate with a shorter log, not even itself.
   package let lostEnd: LogPosition
   /// Whether a leader has contradicted an entry that this node knows as committed.
   var isForked = false
@@ -118,10 +119,10 @@ public struct RaftNode: Hashable, Sendable {
   package var isSuspended = false
   /// Makes a leader `resign` at the next call to `step`.
   package var isResigning = false
-  /// The value of `VoteReply.hasKnownLeader`.
+  /// Whether this node has had steady contact with a leader. Sent as `VoteReply.hasKnownLeader`.
   package var reportsKnownLeader = false
-  /// The earliest time of new entries. Without it, those that this node creates itself would have
-  /// the time of the previous entry, which is old in an idle cluster.
+  /// The wall-clock time, a lower bound for new entries' timestamps. Without it, entries that Raft
+  /// itself creates would reuse the previous entry's timestamp, which is old in an idle cluster.
   package var clock = LogTime.zero
   /// The record that releases the virtual IP, to be committed before a leadership transfer. Opaque
   /// to Raft. Nil if there is nothing to release.

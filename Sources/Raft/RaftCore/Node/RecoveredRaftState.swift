@@ -18,7 +18,7 @@ public struct RecoveredRaftState: Hashable, Sendable {
   package var possiblyTornFrom: LogIndex?
   /// Where the log is known to have ended, if the disk has since lost entries up to there.
   package var lostEnd: LogPosition?
-  /// For each of the first slots, the weight of an entry that is only on disk, or zero.
+  /// For each leading slot, its size (`Entry.weight`) if its body was left on disk, or else 0.
   package var unloadedWeights: [UInt32] = []
 
   public init(

@@ -1,6 +1,6 @@
 package import RaftTypes
 
-/// The end of a log, which was given up although it contains a corrupt entry.
+/// A log suffix that contained a corrupt entry and was truncated instead of repaired.
 package struct DiscardedEntries: Hashable, Sendable {
   package enum Reason: Hashable, Sendable {
     /// The first entry was in the last write before a crash, and no voter has it intact.

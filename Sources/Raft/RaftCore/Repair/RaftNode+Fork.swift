@@ -16,7 +16,7 @@ extension RaftNode {
   /// Reports a fork if `position`, from the leader's log, contradicts a committed entry.
   mutating func detectFork(at position: LogPosition) -> Bool {
     guard position.index <= commit else { return false }
-    // Of a compacted entry, only an upper bound of its term is known.
+    // A compacted entry's term is unknown, but cannot exceed that of the log's base.
     let differs = log.term(at: position.index).map { $0 != position.term }
     guard differs ?? (position.term > log.base.term) else { return false }
     isForked = true
@@ -24,8 +24,9 @@ extension RaftNode {
     return true
   }
 
-  /// Probes a follower at an entry that it acknowledged and that this leader lacks, or else at the
-  /// end of this log. A probe before the fork would succeed, and tell the follower nothing.
+  /// Handles a follower that acknowledged an entry that this leader lacks. Sends the next append
+  /// from that index, or from the end of this log if it is shorter, so that the follower detects
+  /// the conflict. An append from before the fork would succeed and reveal nothing.
   mutating func probeFork(of peer: NodeID, at acknowledged: LogPosition) {
     let index = min(acknowledged.index, log.last.index)
     role.leadership?.progress.update(peer) { progress in

@@ -15,8 +15,8 @@ extension RaftNode {
   /// Whether this node has corrupt entries that it must fetch from peers.
   var wantsRepair: Bool { !log.faulty.isEmpty && repairMembers.contains(id) }
 
-  /// The members, and those that a later entry removes while the first corrupt entry may be
-  /// uncommitted. That entry can only be discarded after they have responded.
+  /// The nodes to send repair requests to: the current members and, if the first corrupt entry may
+  /// be uncommitted, the members at its index, whose replies are needed to discard it.
   private var repairMembers: [NodeID] {
     let members = Array(membership?.members.keys ?? [])
     guard let index = log.faulty.first, index > commit, let earlier = configurations.at(index)
@@ -83,7 +83,7 @@ extension RaftNode {
       case nil: if position.index > log.last.index { absent.append(position) }
       }
     }
-    // This node may have stored, and acknowledged, what its disk has lost.
+    // Do not report entries as never stored if this node's disk may have lost them.
     if log.last < lostEnd { absent.removeAll { $0.index <= lostEnd.index } }
     if !prepareDenial(of: absent, in: requesterTerm) { absent = [] }
     // Read from disk only if no requested entry is in memory. Otherwise reply now with the entries

@@ -51,7 +51,7 @@ package struct Progress: Hashable, Sendable {
     /// How long to wait for an acknowledgement, if the follower has shown that it needs more than
     /// an election timeout.
     var timeout = TimeSpan.zero
-    /// Whether the chunk was sent again, so that its acknowledgement cannot be timed (RFC 6298, 3).
+    /// Whether the chunk was resent, which makes its round-trip time ambiguous (RFC 6298, 3).
     var isRepeated = false
 
     /// An unacknowledged append sent during a snapshot transfer.
@@ -97,6 +97,7 @@ package struct Progress: Hashable, Sendable {
   private(set) var isUnconfirmed = false
   /// Whether the follower reports that it is fit to lead.
   package internal(set) var isFit = true
+  /// Whether the follower reports that it could lead if no voter is fit.
   var isFallback = false
 
   init(of member: Member, next: LogIndex) {
@@ -132,7 +133,8 @@ package struct Progress: Hashable, Sendable {
     case .probing: flow = .replicating(Pipeline(next: match.next, movedAt: now))
     case .replicating(var pipeline):
       flow = .probing(ProbeState(next: match.next, sentAt: nil))  // avoids copying `flights`
-      // A follower that is still writing does not respond. This one needs the next entry again.
+      // A reply to the loss check without progress means that the follower needs the next entry
+      // again, so stay in probing mode. A follower that was merely still writing would not reply.
       if pipeline.isInDoubt, !grew { return }
       pipeline.isInDoubt = false
       var ackedCount = 0
@@ -198,7 +200,7 @@ package struct Progress: Hashable, Sendable {
       flow = .probing(probing)
     case .replicating: flow = .probing(ProbeState(next: match.next, sentAt: nil))
     case .snapshotting(var transfer):
-      // The chunks are lost rather than late, so the wait for a slow disk does not apply.
+      // The chunks were probably lost, so drop the longer timeout that allowed for a slow disk.
       transfer.timeout = .zero
       flow = .snapshotting(transfer)
     }

@@ -111,7 +111,7 @@ extension RaftNode {
       return entries
     case .lost(position, let failedAt) where now < failedAt + settings.maxElectionTimeout: return []
     case .none, .requested, .here, .lost:
-      // A start can leave entries on disk that are not committed.
+      // Startup may have left uncommitted entries on disk too, and those must not be applied.
       let positions = log.onDisk(from: next, settings.limits).filter { $0.index <= commit }
       guard let last = positions.last else { return [] }
       replay = .requested(first: position, last: last)
@@ -129,8 +129,8 @@ extension RaftNode {
     recordCorruption(of: request.positions)
   }
 
-  /// An unapplied entry that the start left on disk has no other copy on this node. If it cannot be
-  /// read, the node goes on as if it had been corrupt at the start.
+  /// Handles an unreadable entry that was neither loaded at startup nor applied, so that this node
+  /// has no other copy. Marks it corrupt and becomes a follower. Returns false for any other entry.
   private mutating func markFaultyIfUnloaded(_ position: LogPosition) -> Bool {
     guard position.index > handedOut, position.index <= log.unloadedThrough,
       log.slot(at: position.index) == .onDisk(position)

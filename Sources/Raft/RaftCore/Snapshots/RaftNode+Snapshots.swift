@@ -50,7 +50,8 @@ extension RaftNode {
 
   /// Resends an unacknowledged window of chunks, or restarts with a newer snapshot if there is one.
   mutating func continueSnapshot(for peer: NodeID, _ transfer: Progress.SnapshotTransfer) {
-    // Only a follower that responds can be slow. One that was down must not wait when it returns.
+    // Use the longer timeout only for a responsive follower, so that one that was down gets the
+    // next chunk promptly when it returns.
     let contact = role.leadership?.progress[peer]?.contact
     let isResponsive = contact.map { now < $0 + settings.maxElectionTimeout } ?? false
     let timeout = max(settings.maxElectionTimeout, isResponsive ? transfer.timeout : .zero)
@@ -86,8 +87,8 @@ extension RaftNode {
   mutating func handle(_ reply: SnapshotReply, from peer: NodeID) {
     guard case .snapshotting(var transfer)? = role.leadership?.progress[peer]?.flow else { return }
     guard transfer.snapshot.position == reply.position else {
-      // The follower has only now stored a chunk of an earlier transfer, and has dropped this one's
-      // meanwhile. The timeout has grown while its disk hung.
+      // The reply is for an earlier snapshot: the follower's disk hung, and it dropped this
+      // transfer's chunks meanwhile. Resend now instead of waiting for the backed-off timeout.
       guard transfer.received == 0, transfer.isRepeated else { return }
       transfer.requestedAt = now
       return sendNextWindow(peer, transfer)

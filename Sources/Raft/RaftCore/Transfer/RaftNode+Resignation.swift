@@ -16,9 +16,9 @@ extension RaftNode {
     resign()
   }
 
-  /// A node whose disk keeps this leader from committing, if the other voters might commit under
-  /// another leader. A silent voter counts in their favor, because only its link to this node may
-  /// be down. If they cannot, this leader stays, since it still serves reads.
+  /// The node whose disk keeps this leader from committing, or nil if the other voters could not
+  /// commit under a new leader either (this one then stays, to serve reads). An unresponsive voter
+  /// is assumed healthy, because only its link to this node may be down.
   private var diskThatBlocksOtherQuorum: NodeID? {
     let timeout = max(Limits.commitStall, settings.maxElectionTimeout * 2)
     guard case .leader(let leadership) = role, let membership,

@@ -20,11 +20,11 @@ extension RaftNode {
     role.leadership?.transfer = .catchingUp(to: target, deadline: deadline, parked: [])
   }
 
-  /// How long a successor may take to store what this leader has.
+  /// How long the target of a leadership transfer may take to catch up with this leader's log.
   package var catchUpTimeout: TimeSpan { settings.minElectionTimeout + syncAllowance }
 
-  /// Each stage of a transfer waits for up to two syncs of the successor. The leader allows it the
-  /// time that a quorum needs, so a transfer fails only if the successor is slower than the rest.
+  /// Extra time for the target's two disk syncs in each stage of a transfer. It is based on the
+  /// current commit latency, so a transfer times out only if the target is slower than the quorum.
   private var syncAllowance: TimeSpan { min(commitLatency, Limits.slowestSync) * 2 }
 
   /// Whether this leader may start a new term by transferring leadership to itself: it has
@@ -62,7 +62,7 @@ extension RaftNode {
   /// The voter that a transfer without a target would choose now.
   package var successor: NodeID? { role.leadership.flatMap { bestSuccessor($0) } }
 
-  /// The same, among the voters that are fit to lead and have passed `probe`.
+  /// The best successor among the voters that are fit to lead and have passed `probe`.
   package func fitSuccessor(passing probe: LivenessProbe) -> NodeID? {
     guard case .leader(let leadership) = role else { return nil }
     return bestSuccessor(leadership) {

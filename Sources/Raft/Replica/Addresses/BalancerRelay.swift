@@ -16,9 +16,9 @@ struct BalancerRelay: Sendable {
 
   private var records = SortedMap<IPAddress, Record>()
 
-  /// - Parameter sender: this node for an update of its own host.
+  /// Handles an update from the address's holder, and sends it to the peers if that is this node.
   mutating func handle(_ update: BalancerUpdate, from sender: NodeID, _ node: inout ReplicaState) {
-    // A deposed holder's flows would replace those of its successor.
+    // Ignore a former holder's update, which would overwrite the current holder's connections.
     guard let entry = node.store.services.entries[update.address],
       entry.hold?.number == update.assignment, entry.hold?.node == sender
     else { return }

@@ -14,8 +14,8 @@ struct CommitNotifier: Sendable {
     (index, pending) = (node.store.appliedIndex, node.otherMembers)
   }
 
-  /// A heartbeat commits only what its receiver has acknowledged, so a slower follower needs
-  /// another one.
+  /// Sends a heartbeat round whenever another pending follower has stored `index`. One round is not
+  /// enough, because a heartbeat's commit index is capped at what its receiver has acknowledged.
   mutating func reconcile(_ node: inout ReplicaState) {
     guard !pending.isEmpty else { return }
     guard case .leader(let leadership) = node.core.role else { return pending.removeAll() }

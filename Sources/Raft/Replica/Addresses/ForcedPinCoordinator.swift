@@ -24,16 +24,16 @@ struct ForcedPinCoordinator: Sendable {
   private(set) var definitions = SortedMap<IPAddress, ServiceAddress>()
   private var definitionsIndex = LogIndex.zero
   private(set) var nextDeadline = Instant.distantFuture
-  /// The addresses according to the whole log, if this node has restarted and finds no leader. It
-  /// can then apply nothing after its snapshot.
+  /// The address table with the unapplied log replayed onto it. Set only if this node has restarted
+  /// and finds no leader, because the store then cannot advance past its snapshot.
   private(set) var loggedEntries: [ServiceAddressEntry]?
   private var leaderlessSince: Instant?
   private var hasReplayedLog = false
 
   var hasDefinitions: Bool { !definitions.isEmpty }
 
-  /// The table's entries with those definitions. Assignments always come from the store, because an
-  /// uncommitted one permits nothing.
+  /// The entries of `table`, overridden by `definitions` from the unapplied log. Holder assignments
+  /// always come from `table`, because an uncommitted assignment grants no right to an address.
   func entries(of table: ServiceAddressTable) -> [ServiceAddressEntry] {
     var entries = table.entries
     for (address, service) in definitions {
@@ -95,7 +95,8 @@ struct ForcedPinCoordinator: Sendable {
     return definitions != before
   }
 
-  /// Waits for two elections first, so that a usual start does not read the log twice.
+  /// Whether `loggedEntries` must be built. True only after two election timeouts without a leader,
+  /// so that a normal startup does not read the log twice.
   private mutating func needsLoggedEntries(_ node: inout ReplicaState) -> Bool {
     hasReplayedLog = !node.isReplayingLog
     guard node.core.leader == nil, !hasReplayedLog else {
@@ -170,7 +171,7 @@ struct ForcedPinCoordinator: Sendable {
     return service.address
   }
 
-  /// Names the addresses if there is no match, because `kvctl address ls` needs a leader.
+  /// Finds `name` in `all`. The error lists the known addresses, as `kvctl address ls` may be down.
   private static func index(of name: String, in all: [ServiceAddressDefinition])
     throws(ClientError) -> Int
   {

@@ -3,7 +3,7 @@ internal import RaftTypes
 
 /// Estimates when the cluster lost its previous leader, for the address histories.
 struct LeaderLossEstimate: Sendable {
-  /// `time` as it was before the first contact in the term of `last`.
+  /// The value of `time` before the current term began: the last contact with an earlier leader.
   private var earlier: Instant?
   /// The end of the last steady contact with a leader, by this node or one that voted for it.
   private var time: Instant?
@@ -12,11 +12,11 @@ struct LeaderLossEstimate: Sendable {
   /// or a partition, a leader and its followers exchange a few messages before they give up.
   private var resumedAt: Instant?
 
-  /// Whether the Raft core's last contact with a leader says anything about the cluster.
+  /// Whether this node has had leader contact that was more than a brief return after a silence.
   var isSteady: Bool { last != nil && resumedAt == nil }
 
-  /// Records a leader's message or, on a leader, a quorum's confirmation.
-  /// - Parameter window: how long a silence is long, and how long contact must then last.
+  /// Records a message from the leader or, on a leader, a quorum's acknowledgement.
+  /// - Parameter window: after a gap longer than this, contact counts only once it lasts as long.
   mutating func recordContact(in term: Term, at now: Instant, window: TimeSpan) {
     if let last, last.term == term {
       guard now > last.at else { return }
@@ -29,7 +29,7 @@ struct LeaderLossEstimate: Sendable {
     if resumedAt == nil { time = now }
   }
 
-  /// Adds what a voter knows, because this node may have been down or cut off for a while.
+  /// Merges in a voter's last leader contact, because this node may have been down or partitioned.
   mutating func add(_ vote: VoteReply, at now: Instant) {
     let contact = now - vote.leaderSilence
     time = max(time ?? contact, contact)

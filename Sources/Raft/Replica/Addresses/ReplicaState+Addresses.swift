@@ -20,7 +20,8 @@ extension ReplicaState {
       guard let contact = leadership.progress[member]?.contact else { return member == settings.id }
       return now < contact + settings.consensus.maxElectionTimeout
     }
-    // A leader in between, including this node, may have had later evidence.
+    // Use the recorded contact only if it was with the immediately preceding leader. Any leader
+    // since then, including this node, may have had more recent evidence.
     if leaderContact?.term == precedingTerm { view.previousLeader = leaderContact }
     view.leaderlessSince = leaderLoss.time(before: core.term)
     return view
@@ -41,22 +42,23 @@ extension ReplicaState {
     leaderLoss.recordContact(in: term, at: time, window: settings.consensus.maxElectionTimeout * 3)
   }
 
-  /// Nil until the log has an entry of a known leader's term.
+  /// The current time and the last log index before the current leader's term. Nil until a leader
+  /// is known and the log has an entry of its term.
   var currentLeaderAsFirst: AddressClusterView.FirstLeader? {
     guard core.leader != nil, core.log.last.term == core.term, core.term > .zero else { return nil }
     let index = core.log.lastIndex(atMost: core.log.last.index, term: Term(core.term.number - 1))
     return AddressClusterView.FirstLeader(knownAt: now, precedingIndex: index)
   }
 
-  /// Rejects the removal of a node that has a pin, which could then no longer confirm its end. Also
-  /// rejects its move or the reuse of its ID, because another host would confirm in its place.
+  /// Rejects removing a node that holds a pinned address, because only that node can confirm an
+  /// unpin. Also rejects moving it or reusing its ID, which would let another host confirm instead.
   func pinRejection(of change: MembershipChange, by caller: Caller?) -> ClientError? {
     let nodes: [NodeID] =
       switch change {
       case .remove(let node): [node]
       case .add(let member), .addLearner(let member): [member.id]
       case .replace(let node, let member): [node, member.id]
-      // The cluster's own move only records one that `recover address` has already made.
+      // An internal move only commits an address change made by `kvctl recover address`.
       case .move(let moves): caller == .cluster ? [] : moves.map(\.id)
       case .promote, .demote: []
       }

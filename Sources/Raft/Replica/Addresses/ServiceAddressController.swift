@@ -24,12 +24,12 @@ struct ServiceAddressController: Sendable {
   private var proposedThrough = LogIndex.zero
   /// Whether any service address is configured or still being released.
   private var isInUse = false
-  /// Whether this node should neither lead nor hold addresses. Besides a drained node, that is a
-  /// stopping one with an address that follows the leader, which would otherwise move twice.
+  /// Whether this node should neither lead nor hold addresses: it is drained, or is stopping while
+  /// it holds an address with the `leader` policy, which would otherwise move twice.
   private(set) var isDrained = false
-  /// Until when a drained leader leaves planned moves to its successor.
+  /// Until this time, a drained leader postpones planned address moves for the next leader to make.
   private var yieldsUntil: Instant?
-  /// Nil unless the node is stopping.
+  /// The progress of moving this node's addresses away. Nil unless the node is stopping.
   private var handover: AddressHandover?
   private var commits = CommitNotifier()
 
@@ -78,7 +78,7 @@ struct ServiceAddressController: Sendable {
     commits.notifyOfAppliedEntries(&node)
     let entries = table.entries.values
     let local = forcedPins.entries(of: table)
-    // The leader sometimes waits for every member, including those that serve no addresses.
+    // Update even if this node serves no addresses: the leader may need every member's report.
     holder.update(local, at: node.now)
     scheduler.update(entries, index: node.store.appliedIndex, at: node.now)
     balancers.retain(table)
@@ -212,7 +212,7 @@ struct ServiceAddressController: Sendable {
 
   func rejectedPins(at now: Instant) -> [IPAddress] { holder.rejectedPins(at: now) }
 
-  /// Conditions of this host's pins that no leader's status shows.
+  /// Status warnings that only this host can give: pins kept without a leader, and rejected pins.
   func pinConditions(_ node: ReplicaState) -> [NodeCondition] {
     func names(_ addresses: [IPAddress]) -> String? {
       addresses.first.map {

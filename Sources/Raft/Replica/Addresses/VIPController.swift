@@ -21,6 +21,7 @@ struct VIPController: Sendable {
   private var probed = Term.zero
   /// The latest release of the virtual IP reported by a previous holder or its vipguard helper.
   private var released: VIPRelease?
+  /// Why the probes cannot confirm that clients reach the VIP, if they cannot.
   var unverifiedReason: String?
   /// Why the probes show that clients do not reach the VIP, while this node stays fit to lead.
   var outage: String?
@@ -72,7 +73,8 @@ struct VIPController: Sendable {
     if let action = ownership.tick(at: node.now) { perform(action, &node) }
   }
 
-  /// Only the fence silences a connection at once, and a transfer would end it anyway.
+  /// Decides whether an expired lease may pause the VIP, keeping its connections, or must release
+  /// it. Pausing needs the nftables fence to block traffic at once, and is useless in a handover.
   private mutating func updatePausePolicy(_ node: inout ReplicaState) {
     ownership.mayPause =
       (isHeld || ownership.isPaused) && leasePolicy?.tier == .fence && node.core.takesProposals
@@ -83,7 +85,8 @@ struct VIPController: Sendable {
   /// every request. Extends the lease on the address whenever a quorum acknowledges a heartbeat.
   mutating func reconcile(mayClaim: Bool, _ node: inout ReplicaState) {
     guard let leasePolicy else { return }
-    // A transfer that has begun in this step must end a pause before the fence can open.
+    // If a leadership transfer has just begun, release a paused VIP now, before a lease renewal can
+    // unblock its traffic.
     if ownership.isPaused { handleDeadlines(&node) }
     if !isHeld, mayClaim, node.core.isLeader { claim(leasePolicy, &node) }
     guard let sent = node.core.leaseFrom else { return }
@@ -178,7 +181,8 @@ struct VIPController: Sendable {
     tickles = TickleACKSchedule(flows, at: node.now)
   }
 
-  /// Nil unless the previous leader was also the last holder, and did not log its release.
+  /// The VIP's downtime in this failover. Nil if the last holder logged its release, or if the time
+  /// of its failure is unknown.
   private func failoverRecord(_ node: inout ReplicaState) -> VIPFailoverRecord? {
     guard let last = node.store.addresses.entries.last(where: { $0.heldAt != nil }),
       last.releasedAt == nil
@@ -244,7 +248,7 @@ struct VIPController: Sendable {
 
   // MARK: Connections
 
-  /// Clients can connect before the host has confirmed a claim, and stay during a pause.
+  /// Whether the VIP is being acquired or is paused. Client connections can exist in both states.
   private var isClaiming: Bool {
     if case .claiming = ownership.state { true } else { ownership.isPaused }
   }
@@ -257,7 +261,7 @@ struct VIPController: Sendable {
 
   mutating func receive(_ update: VIPConnectionUpdate) {
     previousHolderFlows.apply(update)
-    // The sender has taken over, and has tickled this node's clients.
+    // A later holder has already sent tickle ACKs to this node's former clients.
     if update.term > lastHeldTerm { closedFlows = RecentlyClosedFlows() }
   }
 

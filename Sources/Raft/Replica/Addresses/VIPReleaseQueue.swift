@@ -23,7 +23,7 @@ package struct VIPReleaseQueue: Sendable {
     return false
   }
 
-  /// Ends the release. Each of the returned effects must be admitted again.
+  /// Ends the release and returns the held-back effects. Pass each to `admit` again.
   package mutating func released() -> [ReplicaEffects] {
     defer { waiting = [] }
     return waiting

@@ -33,7 +33,9 @@ package struct ClusterBootstrapper: Sendable {
     case needsRestore
     /// Create and persist a new bootstrap proposal with these voters.
     case propose(Membership)
+    /// Accept and persist the first initial member's proposal.
     case commit(BootstrapProposal)
+    /// Create the cluster on this node from the accepted proposal.
     case found(BootstrapProposal)
   }
 

@@ -5,10 +5,11 @@ internal import RaftCore
 package import RaftTypes
 package import WriteAheadLog
 
-/// The storage thread's progress with lost files.
+/// The storage thread's progress in rewriting data files that were deleted or changed.
 package enum FileLossEvent: Hashable, Sendable {
   case lost(FileLoss)
-  /// A file cannot be copied, so the storage thread needs a `StorageJob.rewrite`.
+  /// A lost file cannot be copied, so the storage thread needs the replica's state in a
+  /// `StorageJob.rewrite`. `adoptions` counts the snapshots registered with the log so far.
   case stateNeeded(adoptions: Int)
   case stateWritten(SnapshotDescriptor)
   case rewritten
@@ -46,7 +47,8 @@ struct FileLossMonitor: Sendable {
     }
   }
 
-  /// Call this after the step's last log write, which the image must include.
+  /// Sends the storage thread the `StateImage` that it requested. Call this after the step's last
+  /// log write, which the image must include.
   mutating func supplyState(_ node: inout ReplicaState, backlog: ArraySlice<Entry>) {
     guard let image = StateImage(node, backlog: backlog, adoptions: request.take()) else { return }
     node.effects.storage.append(.rewrite(image))

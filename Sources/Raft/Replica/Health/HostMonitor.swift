@@ -24,10 +24,10 @@ struct HostMonitor: Sendable {
   private(set) var syncTime: TimeSpan?
   private(set) var schedulingDelay: TimeSpan?
   private(set) var conditions: [NodeCondition] = []
-  /// Zero unless the disk or the CPU is slow.
+  /// The delay that this host adds to a write. Zero unless its disk or CPU is slow or has failed.
   private(set) var slowdown = TimeSpan.zero
 
-  /// A recovered log may end in a batch that no process has vouched for yet.
+  /// Starts the idle timer, because the end of the recovered log may not be recorded on disk yet.
   init(at now: Instant) { logSynced(at: now) }
 
   /// Counts rounds and not time, so that a pause of the process does not look like a hung disk.
@@ -63,13 +63,15 @@ struct HostMonitor: Sendable {
     slowdown = hasFailed ? Limits.failureSlowdown : .zero
     conditions = diskError.map { [NodeCondition(.diskError, "cannot test its disk: \($0)")] } ?? []
     let delay = schedulingDelay ?? .zero
-    // The lower quartile lags behind the peers' medians when all disks slow down together.
+    // Compare the lower quartile: it rises later than the peers' medians, so no node is reported
+    // when all disks slow down together.
     if let syncTime, let bestSync, let usual = syncs.percentile(25, at: node.now),
       usual > bestSync * Limits.slowFactor + Limits.slowSync + delay * 2
     {
       report(.diskSlow, "has a slow disk: a sync takes", syncTime, against: bestSync)
     }
-    // A node that gets CPU time and uses it is busy, and its load would follow the leadership.
+    // Tolerate 1 ms more per percent of CPU used. A busy node is not starved, and moving leadership
+    // would only move its load.
     if let bestDelay,
       delay > bestDelay * Limits.slowFactor + Limits.slowScheduling + .milliseconds(cpuPercent)
     {

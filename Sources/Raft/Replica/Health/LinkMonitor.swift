@@ -6,7 +6,7 @@ internal import PeerProtocol
 struct LinkMonitor: Sendable {
   /// Nil while the member is silent.
   private(set) var report: PeerProbe.Report?
-  /// The least recent round trip, which excludes queues and pauses at both ends.
+  /// The shortest of the recent round trips, which excludes queuing and pauses at both ends.
   private(set) var roundTrip: TimeSpan?
   private(set) var ownProblem: LinkProblem?
 
@@ -15,7 +15,7 @@ struct LinkMonitor: Sendable {
   private var roundsSinceReply = 0
   private var roundTrips = SampleWindow(capacity: 8, maxAge: .seconds(15))
   private var totals: SegmentCounts?
-  /// The segments of each of the latest seconds.
+  /// The TCP segments sent and lost in each of the last `Limits.lossSeconds` seconds.
   private var seconds: [SegmentCounts] = []
   private var isLossy = false
 
@@ -36,7 +36,7 @@ struct LinkMonitor: Sendable {
   mutating func receive(_ new: PeerProbe.Report) { (report, roundsSinceReport) = (new, 0) }
 
   mutating func receiveReply(sentAt: Instant, at now: Instant) {
-    // The request may be that of an earlier process.
+    // A send time in the future belongs to a probe from before this node restarted.
     guard sentAt <= now else { return }
     roundsSinceReply = 0
     roundTrips.add(now.since(sentAt), at: now)

@@ -16,10 +16,11 @@ struct SlownessMonitor: Sendable {
   private(set) var nextDeadline: Instant
   private(set) var handovers: UInt64 = 0
   private var nextRound: Instant
-  /// A probe proves that the cluster is live. A node that restarts without contact to the
-  /// leader does not learn that from its log, and the others need its report to find a fast quorum.
+  /// Whether a peer has sent a probe, which proves that the cluster's feature level allows them. A
+  /// node that restarts without a leader cannot learn that from its log, yet must send reports.
   private var hasReceivedProbe = false
-  /// The fastest link between voters. It outlasts a failure that leaves only one link.
+  /// The shortest round trip between any two voters, against which links are judged. It does not
+  /// rise while a failure leaves only one link.
   private var bestRoundTrip = Limits.failureSlowdown
   private var record = SlownessRecord()
   private var random: SeededRandom
@@ -89,7 +90,8 @@ struct SlownessMonitor: Sendable {
     // A leader can commit without its own disk, but serves lagging followers from it.
     leaderSlowdown = host.slowdown
     if let membership = node.core.membership, !voters.isEmpty {
-      // `reached` finds the greatest value that a quorum has, and the least delay is wanted.
+      // Find the lowest delay within which a quorum responds. `Quorum.reached` finds the highest
+      // value that a quorum has, so the delays are inverted.
       let inverted = Quorum.reached(in: membership) { ~(links[$0]?.slowdown.nanoseconds ?? 0) }
       leaderSlowdown = max(leaderSlowdown, .nanoseconds(~inverted))
     }
@@ -109,7 +111,8 @@ struct SlownessMonitor: Sendable {
     var report = PeerProbe.Report()
     (report.syncTime, report.schedulingDelay) = (host.syncTime, host.schedulingDelay)
     (report.fastestRoundTrip, report.slowdown) = (fastestRoundTrip, host.slowdown)
-    // Loss shows late on an idle link. Without this, such a peer would seem a better leader.
+    // If most of its links are lossy, this node reports itself as slow. Its peers' idle links show
+    // the loss late, so it could otherwise seem a better leader.
     let heard = probed.compactMap { links[$0] }.filter { $0.report != nil }
     if heard.count(where: { $0.problem?.kind == .loss }) > max(1, heard.count / 2) {
       report.slowdown = report.slowdown + Limits.lossSlowdown
@@ -117,7 +120,8 @@ struct SlownessMonitor: Sendable {
     report.isAvoided = record.isAvoided(at: node.now)
     if node.core.isFit, !report.isAvoided { report.leaderSlowdown = leaderSlowdown }
     report.commit = node.core.commit
-    // A witness or a drained node hands over as soon as it leads, and its successor has caught up.
+    // A witness or drained node passes leadership on at once, so it reports the delay of its best
+    // up-to-date successor as `relayedSlowdown`.
     let relays =
       !node.core.isFit && !report.isAvoided && !node.core.hasFailedDisk && !node.isLeaving
     for (peer, link) in links {

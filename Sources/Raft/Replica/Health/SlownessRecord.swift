@@ -1,7 +1,7 @@
 internal import Determinism
 
-/// Turns a verdict per round into reluctant action: slowness must last before a node is avoided or
-/// gives up leadership, and a node that relapses is avoided for longer each time.
+/// Applies hysteresis to the slowness checks: a node must be slow for several rounds before it is
+/// avoided or gives up leadership, and is avoided for longer each time that it is slow again.
 struct SlownessRecord: Sendable {
   /// Rises in a slow round and falls in any other, so that one good round does not erase the rest.
   private var score = 0

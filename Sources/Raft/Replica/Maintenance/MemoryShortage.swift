@@ -2,8 +2,8 @@ internal import ClientProtocol
 internal import Determinism
 internal import KeyValueStore
 
-/// Decides what gives way as a leader approaches its memory limit: first the writes of a user who
-/// alone fills the memory, then the oldest history, and only then all writes (decision 16).
+/// Relieves a leader that approaches its memory limit. It first rejects a user who alone fills the
+/// memory, then compacts the oldest history, and only then rejects all writes (decision 16).
 struct MemoryShortage: Sendable {
   private let retention: HistoryRetentionLimit
   /// Finds the newest revision that is old enough to be compacted early.
@@ -127,6 +127,6 @@ package struct MemoryUse: Hashable, Sendable {
 
   package init(bytes: Int, limit: Int) { (self.bytes, self.limit) = (bytes, limit) }
 
-  /// Whether the replica needs each measurement.
+  /// Whether memory use is high enough that every measurement is sent to the replica.
   package var isHigh: Bool { bytes >= limit / 100 * Limits.highMemoryPercent }
 }

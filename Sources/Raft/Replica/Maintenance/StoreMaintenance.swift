@@ -4,8 +4,8 @@ internal import KeyValueStore
 internal import RaftCore
 internal import RaftTypes
 
-/// Proposes the leader's own log entries, which raise the level of old data, expire leases, compact
-/// the history, or only carry a timestamp that advances the store's time.
+/// Proposes the leader's own log entries, which raise an outdated feature level, expire leases,
+/// compact the history, or only carry a timestamp that advances the store's time.
 struct StoreMaintenance: Sendable {
   private var history: CompactionScheduler
   private var leaseClock = LeaseClock()

@@ -14,7 +14,7 @@ struct LeaderEligibilityTracker: Sendable {
   /// The reason that this host cannot hold the virtual IP, if any.
   var addressProblem: String? { hostProblem ?? pathProblem }
   private var hostProblem: String?
-  /// The same, as the members' probes show it.
+  /// Why this host cannot hold the virtual IP according to the members' network probes, if so.
   var pathProblem: String?
   var isCertificateInvalid = false
   /// Whether the periodic probe of the disk, which also reads, is overdue.

@@ -16,7 +16,7 @@ struct LeaderHandover: Sendable {
   }
 
   private var phase = Phase.idle
-  /// Nil lets the Raft core choose.
+  /// The node to transfer leadership to. Nil lets the Raft core choose.
   private var target: NodeID?
   private var term = Term.zero
   private(set) var nextDeadline = Instant.distantFuture
@@ -72,7 +72,8 @@ struct LeaderHandover: Sendable {
       node.effects.address.append(.drain)
       (phase, nextDeadline) = (.draining, node.now + node.settings.drainTimeout)
     } else if isOverdue || !vip.isWanted(in: term) {
-      // A claim that succeeded during the transfer would admit clients only to reset them.
+      // Wait for a pending VIP claim before transferring. If it succeeded during the transfer,
+      // clients would connect only to be reset.
       transfer(hasDrained: false, &node)
     }
     return nil

@@ -8,13 +8,13 @@ struct NodeStatusReport: Hashable, Sendable {
   let holdsAddress: Bool
   /// The voters that the leader considers up to date. Empty if a follower sent this report.
   let upToDateVoters: [NodeID]
-  /// Nil except from a leader.
+  /// The state of each service address. Nil unless the sender is the leader.
   var addresses: [AddressSummary]?
   /// The sender's wall clock.
   var clock: LogTime?
 
-  /// The body of a status request. 0.4.0 chooses the format of its reply by it. It also requests
-  /// older formats, but reads this one in any reply, so requests are not examined.
+  /// The body of a status request, from which a 0.4.0 node picks its reply format. This version
+  /// ignores the body, because 0.4.0 can read the current format whichever one it requested.
   static let query: Bytes = [3]
   private static let version: UInt8 = 2
 

@@ -109,7 +109,7 @@ struct PeerTracker: Sendable {
 }
 
 extension FeatureLevel {
-  /// Completes a sentence about a node whose cluster is at this level, below `oldestLive`.
+  /// The text after "this node" that tells the operator to upgrade a cluster at this level.
   package var upgradeDemand: String {
     "serves only from feature \(Self.oldestLive), and the cluster is at \(self); run kvctl cluster "
       + "upgrade"

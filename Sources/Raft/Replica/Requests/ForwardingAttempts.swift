@@ -26,13 +26,13 @@ struct ForwardingAttempts: Sendable {
     var isTracked: Bool { tracking != .untracked }
   }
 
-  /// Sorted by sequence number, and therefore by term. Removal only closes an attempt, so that it
-  /// takes amortized constant time.
+  /// Sorted by sequence number, and therefore by term. Removing an attempt only clears `isOpen`,
+  /// and such attempts are deleted in batches, so that removal takes amortized constant time.
   private var attempts: [Attempt] = []
   /// The index of the first open attempt.
   private var head = 0
-  /// No tracked attempt before this index is open. Without it, one slow untracked call would make
-  /// every applied entry pass all closed attempts after that call.
+  /// Where `removeTracked` resumes: all tracked attempts before this index have ended. Starting at
+  /// `head` would rescan the ended attempts behind one slow untracked call for every entry.
   private var trackedHead = 0
   private var openCount = 0
   private(set) var trackedCount = 0
@@ -57,7 +57,7 @@ struct ForwardingAttempts: Sendable {
     compact()
   }
 
-  /// Removes and returns the tracked attempts before the first attempt that is not decided.
+  /// Removes and returns tracked attempts, oldest first, until `isDecided` returns false.
   mutating func removeTracked(while isDecided: (Attempt) -> Bool) -> [Attempt] {
     var removed: [Attempt] = []
     while trackedHead < attempts.count, isDecided(attempts[trackedHead]) {

@@ -179,7 +179,8 @@ struct InFlightCall: Sendable {
     }
   }
 
-  /// Whether the call or its response has a form that the levels of old data lack.
+  /// Whether the call must wait for feature level `oldestLive`, which its encoding or response
+  /// needs.
   var needsLiveLevel: Bool {
     switch call.request {
     case .write: readOnly == nil

@@ -1,11 +1,11 @@
 internal import ClientProtocol
 internal import Determinism
 
-/// What a leader at its memory limit still accepts: a few small writes of each user (`FairShare`).
-/// Whoever has filled the memory is rejected for the size of its writes, or soon for their number.
+/// Lets a leader at its memory limit accept a few small writes from each user (`FairShare`). The
+/// user who filled the memory writes too large values, or soon uses up their share.
 struct MemoryReserve: Sendable {
   private var total = 0
-  /// By user name. All anonymous clients share the empty one.
+  /// The bytes accepted from each user. Anonymous clients share the empty name.
   private var used = SortedMap<String, Int>()
 
   mutating func admit(_ bytes: Int, for caller: Caller?, reserve: Int) -> Bool {

@@ -21,8 +21,8 @@ extension ReplicaState {
     return !isRejected ? nil : isMemoryLow ? .memoryFull : .heavyUser
   }
 
-  /// The response to a write for which there is no room. If it is a retry, `error` would wrongly
-  /// say that the write is not applied.
+  /// The response to a write that is rejected for lack of memory or disk space. For a retry, it
+  /// reports the earlier attempt's outcome, because `error` alone would claim "not applied".
   func response(to bytes: Bytes, by caller: Caller?, rejectedWith error: ClientError)
     -> ClientReply.Body
   {
@@ -38,7 +38,8 @@ extension ReplicaState {
     return .failed(ClientError(error.code, message, outcome: .unknown, retryable: true))
   }
 
-  /// Without a recent quorum, another leader may have applied writes that this one lacks.
+  /// Whether this leader's store and log hold every committed write. Without recent contact with a
+  /// quorum, another leader may have committed more.
   private var hasCurrentState: Bool {
     guard isEstablishedLeader, store.appliedIndex >= core.log.base.index else { return false }
     return core.membership?.voters == [settings.id]

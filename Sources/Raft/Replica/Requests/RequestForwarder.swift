@@ -29,7 +29,8 @@ struct RequestForwarder: Sendable {
   private var lastSequence: UInt64 = 0
   private var attempts = ForwardingAttempts()
   private var leaderTracker = LeaderChangeTracker()
-  /// A barrier is sent at this time if a tracked write up to this sequence number is still open.
+  /// When to forward a no-op write (a barrier), if a tracked write up to `through` still has no
+  /// outcome. Applying the no-op proves that the earlier write was lost.
   private var barrierCheck = (time: Instant.distantFuture, through: UInt64(0))
   private var lastBarrier: UInt64?
   /// The header of the latest write response relayed from a leader. This node may not have applied
@@ -80,8 +81,8 @@ struct RequestForwarder: Sendable {
     if hasTrackedWrites { barrierCheck = (min(time, barrierCheck.time), lastSequence) }
   }
 
-  /// Sends a barrier: a tracked write that does nothing. Its entry decides every earlier write,
-  /// which would otherwise wait for the next write or term if its frame was lost.
+  /// Forwards a no-op write (a barrier). Applying it proves that earlier unapplied writes were
+  /// lost. They would otherwise have no outcome until the next write or term.
   private mutating func sendBarrierIfNeeded(_ node: inout ReplicaState) {
     let (term, through) = (node.core.term, barrierCheck.through)
     let interval = node.settings.consensus.maxElectionTimeout
@@ -89,8 +90,8 @@ struct RequestForwarder: Sendable {
     scheduleBarrier(at: node.now + interval)
     guard let leader = node.core.leader, !node.core.isLeader else { return }
     if attempts.contains(where: { $0.isTracked && $0.term < term }) {
-      // The first entry of the term serves as the barrier. An idle leader announces its commit only
-      // with the next heartbeat, or in response to a read index request.
+      // Applying the new term's first entry settles older writes. Request a read index, because an
+      // idle leader would otherwise announce that entry's commit only with its next heartbeat.
       node.queue.reads.append(ReplicaState.internalRequestID)
     }
     guard attempts.contains(where: { $0.isTracked && $0.term == term && $0.sequence <= through })
@@ -113,7 +114,8 @@ struct RequestForwarder: Sendable {
       reply = ClientReply(header: node.header, body: .failed(.unreadableResponse(error)))
     }
     switch reply.body {
-    // A full leader has not appended this attempt, and a barrier would not tell of earlier ones.
+    // A leader without space never appended this attempt. The unknown outcome refers to the
+    // client's earlier attempts, which this node's log cannot settle, so relay the error.
     case .failed(let error)
     where error.outcome == .unknown && [.memoryFull, .diskFull].contains(error.code): break
     case .failed(let error) where error.outcome == .unknown && attempt.isTracked:
@@ -161,7 +163,7 @@ struct RequestForwarder: Sendable {
 
   // MARK: The log
 
-  /// Ends the tracked attempts that an applied entry decides.
+  /// Resolves the forwarded writes that an applied entry shows to be applied or lost.
   mutating func settle(_ entry: Entry, _ result: CommandResult?, _ node: inout ReplicaState)
     -> [Resolution]
   {
@@ -182,8 +184,8 @@ struct RequestForwarder: Sendable {
     }
   }
 
-  /// Fails the writes whose outcome a snapshot hides. A write of the snapshot's own term stays
-  /// open, because its response or its entry may still arrive.
+  /// Fails the writes that an installed snapshot may contain. A write of the snapshot's own term
+  /// stays pending, because its response or its entry may still arrive.
   mutating func snapshotInstalled(at position: LogPosition) -> [Resolution] {
     attempts.interrupt(by: position)
     return attempts.removeAll(where: { $0.tracking == .interrupted && $0.term < position.term })
@@ -198,7 +200,7 @@ struct RequestForwarder: Sendable {
     if node.core.leader != nil { scheduleBarrier(at: node.now) }
   }
 
-  /// Sends a barrier if one is due, and stops waiting for the responses of former leaders.
+  /// Forwards a no-op write if `barrierCheck` is due, and stops waiting for former leaders.
   mutating func handleDeadlines(_ calls: inout InFlightCallTable, _ node: inout ReplicaState)
     -> [Resolution]
   {

@@ -21,7 +21,7 @@ struct WritePipelines: Sendable {
     case unsent
     /// Sent in this term, and ordered by the log.
     case sent(Term)
-    /// Sent without an order, so no other write may be in flight.
+    /// Sent as a read-only request, which the log does not order, so no other may be in flight.
     case sentAlone
   }
 

@@ -31,8 +31,8 @@ package struct SnapshotTransferWorker<Files: FileSystem> {
   private var completed: LogPosition?
   private var repair: SnapshotRepairWorker<Files>
   private var entries: LogReader<Files>
-  /// Asked while a received snapshot is loaded beside the current store. After false, the file
-  /// stays in place, and the node must restart from its disk.
+  /// Whether there is memory to go on loading a received snapshot beside the current store. If not,
+  /// the file is kept, and the node must restart to load it.
   package var hasRoom: () -> Bool = { true }
 
   /// - Parameter chunkBytes: The maximum snapshot bytes per message.

@@ -15,8 +15,8 @@ struct WatchTable: Sendable {
   }
 
   private var watches = ChunkedMap<UInt64, Watch>()
-  /// Contains every watch in the `waiting` stage. Another watch is removed only when a change finds
-  /// it, so a client that keeps up causes no index updates, and a stalled one no further visits.
+  /// Contains every watch in the `waiting` stage. A watch that leaves the stage stays until a
+  /// change matches it, so a fast client causes no index updates and a stalled one is visited once.
   private var index = WatchIndex()
   /// The watches that are waiting for this node to catch up.
   private var awaitingIndex = ChunkedMap<QueueKey<LogIndex>, Void>()

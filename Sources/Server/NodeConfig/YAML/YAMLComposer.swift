@@ -152,7 +152,7 @@ package struct YAMLComposer {
     let resolved = tag?.resolve(content)
     var size = size
     if let tag, resolved == nil {
-      // A `%TAG` directive multiplies a long prefix as an alias does.
+      // Count the tag's size, because a `%TAG` directive can expand a long prefix in every tag.
       size.bytes += tag.name.utf8.count
       try onUnsupportedTag(.unsupportedTag(tag.problem(with: content), line: mark.line + 1))
     }

@@ -12,8 +12,8 @@ package struct YAMLNode {
   /// Where the value starts, counting from 1. An alias has the position of its anchor.
   package let line: Int
   let column: Int
-  /// True for `~`, but not for `"~"` or `!!str ~`. A tag alone is null too: as an empty prefix, a
-  /// forgotten value would match every key.
+  /// True for `~`, but not for `"~"` or `!!str ~`. A tag without a value is null too, because
+  /// reading it as an empty string could yield a prefix that matches every key.
   package let isNull: Bool
 
   /// Whether readers ignore this key, which only holds anchors, as in a Compose file.

@@ -39,7 +39,7 @@ struct YAMLSurrogates {
     var restored = parts.removeFirst()
     while let high = parts.popFirst() {
       guard let low = parts.first, let scalar = Self.scalar(high[...], low.prefix(4)) else {
-        // The text has written the marker as an escape.
+        // This marker came from an escape in the original text, not from a surrogate pair.
         restored += Array(Self.marker.utf8) + high
         continue
       }

@@ -9,9 +9,10 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
   /// A status that the link has not received. It goes ahead of the next response.
   var unsentStatus: LinkMailboxes.Status?
   var onBarrierPassed: () -> Void = {}
-  /// The barriers that this link has passed, but another has not.
+  /// How many `executeAsBarrier` tasks this link's thread has run while another thread has not.
   private(set) var passedBarriers = 0
-  /// For each barrier that is not lifted, oldest first, the responses that came after it.
+  /// For each unfinished `executeAsBarrier` task, oldest first, the responses held until all I/O
+  /// threads have run it.
   private var withheld = CircularBuffer<[LinkMailboxes.Response]>()
   private let port: any ClientCallPort
   private let responses: BatchingSender<LinkMailboxes.Response>

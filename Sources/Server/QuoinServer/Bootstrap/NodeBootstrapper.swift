@@ -29,8 +29,8 @@ struct NodeBootstrapper: Sendable {
   private static let pollInterval = Duration.milliseconds(250)
   private static let timeout = Duration.seconds(2)
 
-  /// How long no other cluster must have shown itself. A failover, in which nobody holds the VIP,
-  /// takes up to 4 s. A member that cannot be polled by name dials this node every second.
+  /// How long to see no sign of an existing cluster before founding one. A failover leaves the VIP
+  /// unheld for up to 4 s, and a member that cannot be polled dials this node every second.
   private var requiredSilence: Duration {
     !vips.isEmpty ? .seconds(6) : replicas.successors.isEmpty ? .seconds(3) : .zero
   }
@@ -156,7 +156,8 @@ struct NodeBootstrapper: Sendable {
     }
   }
 
-  /// Every founder may have been replaced by other machines, which then hold the VIP.
+  /// Returns a VIP at which a node responds. That reveals an existing cluster even if all of its
+  /// initial members have been replaced by other machines.
   private func occupiedVIP() async -> Endpoint? {
     for vip in vips {
       let client = KeyValueClient(ClientConfiguration(endpoints: [vip], deadline: .seconds(1)))

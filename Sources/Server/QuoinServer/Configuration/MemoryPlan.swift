@@ -3,7 +3,8 @@ import HTTPAPI
 import RaftCore
 import Replica
 
-/// Divides a node's memory. The data may take `limit`, and all budgets share what is left.
+/// Divides a node's memory. The data may take `limit`, and the budgets for requests, responses and
+/// the log share the rest.
 struct MemoryPlan: Sendable {
   /// The machine's memory or the cgroup's limit.
   let total: UInt64
@@ -53,7 +54,7 @@ struct MemoryPlan: Sendable {
       limits.connections, Int(clamping: total) / Self.connectionBytes,
       descriptors * divisor / (divisor + 1))
     limits.inFlightBytes = scaled(limits.inFlightBytes, atLeast: 2 * limits.bodyBytes)
-    // The largest page, in Base64.
+    // Leave room for at least the largest response page, encoded in Base64.
     limits.totalUnsentBytes = scaled(limits.totalUnsentBytes, atLeast: 2 * Int(limits.maxPageBytes))
     return limits
   }
@@ -69,7 +70,7 @@ struct MemoryPlan: Sendable {
     settings.consensus = settings.consensus.with(log)
     settings.limits.memoryReserve = min(64 << 20, headroom / 8)
     settings.limits.scanReserve = settings.limits.scans / 4
-    // The APIs divide these two fairly, so the replica's own limits must not be reached first.
+    // The APIs limit watches and calls fairly per user, so the replica's limits must be higher.
     settings.limits.watches *= 2
     settings.limits.calls *= 4
   }

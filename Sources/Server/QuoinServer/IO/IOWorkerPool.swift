@@ -47,8 +47,8 @@ final class IOWorkerPool {
 
   func setLevel(_ level: FeatureLevel) { shared.http.level = level }
 
-  /// Connections and watches may use the memory that the data leaves. At `memory.limit` they grow
-  /// only up to their share of the rest.
+  /// While memory is low, stops connections, watches and streams from growing beyond their default
+  /// limits scaled by `MemoryPlan.share`.
   func setMemoryLow(_ isLow: Bool) {
     let budgets = [
       (shared.http.connections, HTTPAPI.Limits().connections),

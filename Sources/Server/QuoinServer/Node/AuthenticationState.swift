@@ -72,8 +72,8 @@ final class AuthenticationState {
 
   func stop() { workers.credentials.stop() }
 
-  /// A broadcast precedes later replies, so a thread that has caught up with the leader has the
-  /// users as of that moment.
+  /// Sends the auth state to every I/O thread ahead of any later reply, so that a thread that has
+  /// seen a write's reply also has the users as of that write.
   /// - Parameter permissions: Nil if the table is unchanged.
   private func publish(_ permissions: AuthTable?) {
     let isRequired = isEnabled || !isUpToDate

@@ -2,9 +2,9 @@ import Determinism
 
 /// The clients that have recently sent this node a duration without a unit.
 struct BareDurationSenders {
-  /// Long enough to notice a nightly job.
+  /// How long a sender is remembered: long enough to notice a nightly job.
   static let memory = TimeSpan.seconds(86_400)
-  /// As many as an error message can name for each node.
+  /// The maximum number of senders remembered: as many as an error message can list per node.
   static let capacity = 5
 
   /// The latest comes first.

@@ -27,7 +27,7 @@ struct MemoryPressureMonitor {
     let isScarce =
       left < total / Self.minFreeDivisor * (before ? 2 : 1) && used > total / Self.largeUsageDivisor
     isUnderPressure = used >= threshold || !isConfigured && isScarce
-    // A mebibyte in each millisecond.
+    // Measure again before writes of 1 MiB per millisecond could reach the threshold.
     let milliseconds = isUnderPressure ? .max : Int64((threshold - used) >> 20)
     interval = .milliseconds(min(250, max(10, milliseconds)))
     return isUnderPressure != before

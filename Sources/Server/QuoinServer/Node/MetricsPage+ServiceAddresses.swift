@@ -10,7 +10,7 @@ import Replica
 
 // Keep the names and help texts in sync with docs/reference/METRICS.md.
 extension MetricsPage {
-  /// - Returns: On the leader, the addresses, whose backends are written for each caller.
+  /// - Returns: On the leader, the addresses, so that backend metrics can be added for each client.
   mutating func writeServiceAddresses(of replica: Replica) -> [ServiceAddressOverview
     .AddressStatus]?
   {

@@ -215,7 +215,8 @@ final class Node: RunningNode {
       nextPurge = .now() + .milliseconds(100)
       scans.run(configuration.purgeHeap)
     }
-    // The leader may have more memory. Beyond this point, the node would be killed at every start.
+    // Stop with an error just short of an OOM kill if the data itself does not fit. A leader with
+    // more memory can replicate that much, and every restart would be killed again.
     if used > memory.plan.total / 100 * 97 {
       let data = UInt64(replica.replica.state.store.statistics.estimatedMemory)
       if data > used / 10 * 7 {
@@ -286,7 +287,7 @@ final class Node: RunningNode {
 
 extension Node: ReplicaLoopDelegate {
   func drainClients() {
-    // Without another leader, an idle client has nowhere to go, so it is not worth waiting for.
+    // Tell idle clients to reconnect only if another node leads; otherwise they have nowhere to go.
     let core = replica.replica.state.core
     let isLast = core.isLeader || core.leader == nil
     let listeners = workers.listeners

@@ -18,8 +18,8 @@ final class NodeBackupScheduler {
   private typealias Workers = BackupWorkers<PosixFileSystem>
 
   weak var gateway: ClientAPIBackend?
-  /// True until a new member knows that its cluster is no copy, whose command could replace the
-  /// original's off-site backups.
+  /// Holds back `backup.command` until a new member knows that its cluster is not a restored copy.
+  /// A copy's command could overwrite the original cluster's off-site backups.
   var isCommandPaused = false
   /// Why backups are failing, or nil if they work.
   var failure: String? { scheduler.reportedFailure }
@@ -70,7 +70,7 @@ final class NodeBackupScheduler {
       let startTime = Workers.wallClock
       guard let services = gateway?.services else { return step(.confirmed(nil)) }
       services.synchronize(timeout: .seconds(Backups.Limits.confirmSeconds)) { [weak self] result in
-        // The replica's step may have applied entries that it has not yet passed on.
+        // Defer the confirmation until the current replica step has passed on its applied entries.
         let time = (try? result.get()).map { _ in startTime }
         self?.loop.assumeIsolated().execute { self?.step(.confirmed(time)) }
       }

@@ -77,7 +77,8 @@ final class ProcessStatusReporter {
     if failedLinks.remove(peer) != nil { publishWarnings() }
   }
 
-  /// An upgrade that follows the first such request must not wait for the next report to see it.
+  /// Records a client that sent a duration without a unit. The first one is published at once, so
+  /// that an upgrade check sees it before the next periodic report.
   func recordBareDuration(from sender: String) {
     if bareDurations.record(sender, at: BootClock.now()) { publishWarnings() }
   }

@@ -14,8 +14,8 @@ import RaftTypes
 import Replica
 import WriteAheadLog
 
-/// Keeps the node's `CopyMark` in step with its cluster, and restarts the node within the process
-/// when the mark changes. Confined to the node's event loop.
+/// Maintains the `CopyMark`, the file that marks this node's cluster as a restored copy whose
+/// original may still run. Restarts the node when the mark changes. Confined to its event loop.
 final class RestoredCopyMonitor {
   enum Role: Equatable, Sendable {
     case original
@@ -50,7 +50,8 @@ final class RestoredCopyMonitor {
     return (try? store?.read(query))?.items.first?.value.elementsEqual("\(cluster)".utf8) == true
   }
 
-  /// Reported even while the mark makes no difference, because nodes that join learn of it here.
+  /// Reports that the cluster is a restored copy, even if no setting is withheld, because joining
+  /// nodes learn that from this condition.
   var condition: NodeCondition? {
     guard case .copy(var withheld) = role else { return nil }
     if store?.services.entries.isEmpty == false { withheld.insert("service addresses", at: 0) }

@@ -3,10 +3,10 @@ import KeyValueStore
 import RaftTypes
 
 extension Store {
-  /// The oldest revision as clients are told it. It can always be read.
+  /// The oldest revision that is reported to clients. It can always be read.
   ///
-  /// Clients also start watches there, so a revision whose deletions an early release compacted is
-  /// skipped once a later one exists.
+  /// Clients also start watches there. Feature level 1 drops the deletions at the compacted
+  /// revision, so in that case the next revision is reported, once it exists.
   var reportedOldestRevision: Revision {
     oldestChange <= revision ? oldestChange : oldestRevision
   }

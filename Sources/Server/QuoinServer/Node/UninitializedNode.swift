@@ -29,7 +29,8 @@ final class UninitializedNode: RunningNode {
   private var polling: Task<Void, Never>?
   private var directoryWatch: Task<Void, Never>?
 
-  /// - Parameter awaitsPermit: Whether the node is a founder that has started without a permit.
+  /// - Parameter awaitsPermit: Whether this initial member still lacks the permit file with which
+  ///   `kvctl setup` allows it to bootstrap a cluster.
   init(
     _ configuration: NodeConfiguration, as disk: DiskIncarnation, awaitsPermit: Bool,
     on loops: NodeEventLoops, ended: EventLoopPromise<NodeExitReason>, security: NodeTLSManager,
@@ -54,8 +55,9 @@ final class UninitializedNode: RunningNode {
     }
   }
 
-  /// Ends the process once a volume is mounted over the data directory: the lock and certificates
-  /// in use are those underneath. Rebuilds the node once `kvctl setup` permits a founding.
+  /// Polls the data directory. Ends the process if a volume is mounted over it, because the lock
+  /// and certificates in use are then hidden. Rebuilds the node once `kvctl setup` has written the
+  /// permit to bootstrap a cluster.
   private static func watch(
     _ data: String, awaitsPermit: Bool, _ ended: EventLoopPromise<NodeExitReason>
   ) async {

@@ -8,7 +8,8 @@ package enum FileDescriptorLimit {
   private static let reserved = 640
   /// The part of `reserved` without which a node cannot start.
   private static let minimum = 32
-  /// Three for the event loop, and three for each direction of its link.
+  /// Descriptors per I/O thread: three for its event loop, and three for each direction of its link
+  /// to the replica thread.
   private static let perIOThread = 9
 
   /// Raises the soft limit to the hard limit. The usual 1024 exists for select(2) and is far too

@@ -77,7 +77,8 @@ package enum RootPrivilegeDropper {
     }
   }
 
-  /// A rejection would protect nothing: whoever can change the file can also remove `node.user`.
+  /// Only warns. Refusing to start would protect nothing, because whoever can change the
+  /// configuration file can also remove `node.user` from it.
   private static func warnIfConfigurationIsWritable(by user: uid_t, _ warn: (String) -> Void) {
     guard user != 0, let file = try? NodeCommandLine(CommandLine.arguments).file,
       let writable = PathPermissions.componentWritable(by: user, in: file)

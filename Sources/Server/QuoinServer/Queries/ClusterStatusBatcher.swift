@@ -8,7 +8,8 @@ import RaftTypes
 ///
 /// Unlike `QueryCoalescer`, it lets rounds overlap, because a round is slow while a member is down.
 final class ClusterStatusBatcher: ClientCallPort {
-  /// The least time between rounds: many times the CPU time of one, yet unnoticeable to a client.
+  /// The minimum time between two status requests to the cluster: many times the CPU time that one
+  /// takes, yet unnoticeable to a client.
   static let interval = TimeAmount.milliseconds(5)
 
   private final class Batch: ClientReplyReceiver {

@@ -14,7 +14,8 @@ import RaftTypes
 final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
   /// A replica thread that is silent for this long has missed several election timeouts.
   private static let timeout = TimeAmount.seconds(3)
-  /// A view may be needed for the response to an applied write, so it gets etcd's request timeout.
+  /// The timeout for fetching a store view. It is as long as etcd's request timeout, because the
+  /// response to a write that is already applied may depend on the view.
   private static let viewTimeout = TimeAmount.seconds(7)
   private static let waitingScans = 4
 
@@ -23,7 +24,8 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
   private let source: NIOLoopBound<any NodeStateSource>
   private let scans: KVStoreBackgroundThreads?
 
-  /// The users whose usage scan is running. Each scan holds a view, so a user gets one at a time.
+  /// For each user with a running usage scan, the scans queued behind it. A scan keeps a store view
+  /// in memory, so each user runs one at a time.
   private var scanningUsers: [String?: [() -> Void]] = [:]
 
   private lazy var health = query { $0.health }

@@ -19,7 +19,7 @@ final class NodeQueries {
   private(set) lazy var epochs = query { $0.epochReport }
   private(set) lazy var summary = query { $0.summary }
   private(set) lazy var snapshot = query { $0.snapshot }
-  /// A view takes constant time and is part of a read, so it has no budget.
+  /// Has no CPU budget, because creating a store view takes constant time and client reads need it.
   private(set) lazy var view = query(budget: nil) { $0.view }
   private(set) lazy var announcement: QueryCoalescer<VIPReport> = query {
     $0.announceAddress()

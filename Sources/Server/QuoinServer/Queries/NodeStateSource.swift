@@ -36,6 +36,7 @@ protocol NodeStateSource: AnyObject {
   func readSnapshot(
     _ request: SnapshotReadRequest, _ completion: @escaping (SnapshotFileChunk?) -> Void)
   func didSendSnapshot()
+  /// Records that a client sent a duration without a unit, which feature level 7 rejects.
   func recordBareDuration(from sender: String)
 }
 

@@ -8,7 +8,8 @@ struct QueryCPUBudget {
   private static let overhead = TimeAmount.microseconds(10)
   /// Unused time that may be spent at once, so that occasional queries never wait.
   private static let burst = TimeAmount.milliseconds(250)
-  /// A request may wait for two pauses, and Kubernetes gives a probe one second.
+  /// The maximum delay before a query. A request may be delayed twice, and must still finish within
+  /// the one-second timeout of a Kubernetes probe.
   private static let longestPause = TimeAmount.milliseconds(400)
 
   private var paidUntil = NIODeadline.distantPast

@@ -43,7 +43,8 @@ struct LoadedTLSState: Sendable {
     do {
       current = try known ?? NodeCertificates(settings.options, at: Date())
     } catch let error as CertificateManagementError where error.isTimeout && modes.members != .off {
-      // A node may start without the file that hangs, but never without TLS for its peers.
+      // Reading a certificate file timed out. The caller tolerates a timeout, so throw another
+      // error: the node must never start without TLS for its peers.
       throw lacksCA
     }
     events = current.refresh(since: since, hosts: hosts, at: Date())

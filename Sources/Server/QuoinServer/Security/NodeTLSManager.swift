@@ -38,7 +38,8 @@ final class NodeTLSManager {
     do {
       adopt(try LoadedTLSState(settings, nil, previous: .off, since: nil, hosts: [], plain: 0))
     } catch let error as CertificateManagementError where error.isTimeout {
-      // The node has no certificate of its own, and `tls.members` is off.
+      // Reading a certificate file timed out. `tls.members` is off, so the node can replicate, but
+      // it accepts no clients until the file has loaded.
       clientGate.set(error.description, with: .certificates)
     }
   }
@@ -62,7 +63,7 @@ final class NodeTLSManager {
     modes.clients == .off ? nil : certificates?.servingProblem(at: Date())
   }
 
-  /// Why the files on disk are not in use, if they are not.
+  /// Why the TLS files on disk could not be applied, or nil if they were.
   var reloadProblem: String? { lastError ?? certificates?.reloadProblem }
 
   func stop() { reloadTask?.cancel() }

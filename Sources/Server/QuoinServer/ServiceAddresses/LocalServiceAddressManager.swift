@@ -18,7 +18,8 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
   private let tasks: HostTaskRunner
   private let loop: any EventLoop
   private var postponed: [(inout ServiceAddressHost, Instant) -> Void] = []
-  /// While this is set, the host learns of no address, so it runs no check and claims nothing.
+  /// While true, updates for the `ServiceAddressHost` are queued, so it starts no health check and
+  /// claims no address.
   var isPaused = false {
     didSet { while !isPaused, !postponed.isEmpty { runtime.update(postponed.removeFirst()) } }
   }

@@ -27,7 +27,8 @@ final class InterfaceVIPDriver: VIPDriver {
   private var problem = VIPProblemReporter()
   private var started: EventLoopPromise<Void>?
   private var released: EventLoopPromise<Void>?
-  /// Set while a release waits for the connections' resets, which the fence would drop.
+  /// Set while a release waits for TCP resets to be sent to clients. They must go out first,
+  /// because the nftables fence would drop them.
   private var resetting: EventLoopFuture<Void>?
 
   init(
@@ -78,7 +79,7 @@ final class InterfaceVIPDriver: VIPDriver {
   func perform(_ action: VIPHostAction) -> EventLoopFuture<Void>? {
     if action == .checkPath, resetting != nil { return nil }
     if action != .release {
-      // The host must see the actions in order.
+      // Pass a pending release to `VIPHost` first, so that it sees the actions in order.
       finishReset()
       runtime.updateNow { $0.perform(action, at: $1) }
       return nil

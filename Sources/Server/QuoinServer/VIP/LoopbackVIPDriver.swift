@@ -79,7 +79,8 @@ final class LoopbackVIPDriver: VIPDriver {
           self.held = term
           self.submit(.address(.claimed(term)))
         case .failure(let error):
-          // A release during the bind is no sign that this host cannot hold the VIP.
+          // A closed channel means that a release interrupted the bind. Like an address in use,
+          // that is temporary.
           let isBusy =
             (error as? IOError)?.errnoCode == EADDRINUSE
             || error as? ChannelError == .ioOnClosedChannel

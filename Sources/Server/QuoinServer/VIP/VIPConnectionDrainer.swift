@@ -9,7 +9,8 @@ final class VIPConnectionDrainer {
   private let listeners: ClientListeners
   private var generation = 0
 
-  /// The longest that a release waits for a busy I/O thread. The next leader waits as long.
+  /// The maximum time that a release waits for busy I/O threads to reset their connections. The
+  /// wait also delays the next leader's takeover.
   private static let resetTimeout = TimeSpan.milliseconds(100)
 
   init(_ listeners: ClientListeners) { self.listeners = listeners }
@@ -24,7 +25,7 @@ final class VIPConnectionDrainer {
     done.assumeIsolated().whenComplete { _ in if self.generation == started { completion() } }
   }
 
-  /// For the modes without a vipguard, which has work between the steps.
+  /// Runs both drain steps in a row. Only for modes without vipguard, which must act between them.
   func runAllSteps(completion: @escaping () -> Void) {
     run(.endKeepAlive) { self.run(.finishConnections, completion: completion) }
   }
@@ -32,8 +33,8 @@ final class VIPConnectionDrainer {
   /// Call this before resetting or closing the connections, which ends the running step early.
   func cancel() { generation += 1 }
 
-  /// Stops serving the VIP at once, and completes when the address may be removed. A reset can only
-  /// be sent before that, and without one an idle client would not notice the move.
+  /// Resets the VIP's connections, and completes when the address may be removed. A TCP reset
+  /// cannot be sent after the removal, and without one an idle client would not notice the move.
   ///
   /// The wait leaves three quarters of the remaining lease for the removal.
   func reset(leaseLeft: TimeSpan) -> EventLoopFuture<Void> {

@@ -7,7 +7,8 @@ package import RaftTypes
 /// A node that restarts alone after a crash can apply nothing after its snapshot. A forced pin must
 /// nevertheless know the latest definition of its address, and who may request it.
 package struct AddressTablePreview: Sendable {
-  /// Has no keys, so that it keeps no old versions in memory.
+  /// A store view with only the auth and address tables, so that it keeps no key versions in
+  /// memory.
   private var contents = StoreView()
 
   package init(_ store: Store) {

@@ -124,7 +124,8 @@ package struct ServiceAddressTable: Sendable {
     return .serviceChanged
   }
 
-  /// - Parameter index: nil forbids changing the addresses or the stop timeout.
+  /// - Parameter index: the log index at which replaced addresses or stop timeouts are retired. If
+  ///   nil, a definition that changes them is rejected.
   private mutating func define(_ service: ServiceAddress, retiringAt index: LogIndex?)
     -> CommandResult.Outcome
   {
@@ -144,7 +145,8 @@ package struct ServiceAddressTable: Sendable {
     guard !hasConflict, (old.unit ?? new.unit)?.name == new.unit?.name else {
       return .refused(.serviceConflict)
     }
-    // The host's pin covers these settings, and a holder without a quorum could not change them.
+    // A pin fixes the addresses, interface and unit, because a holder without a quorum could not
+    // change them.
     if let rejection = entry.pinRejection,
       (entry.service.addresses, entry.service.interface, old.unit) != (
         service.addresses, service.interface, new.unit

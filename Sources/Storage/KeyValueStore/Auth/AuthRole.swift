@@ -9,7 +9,8 @@ struct AuthRole: Sendable {
   private(set) var write = KeyRangeSet()
   /// Sum of the permissions' hashes.
   private(set) var permissionHash: UInt64 = 0
-  /// Changes with the permissions from feature level 5, in place of every member's `authVersion`.
+  /// Changes with the role's permissions, which invalidates its users' tokens. Below feature level
+  /// 5, each user's own `authVersion` changes instead.
   var authVersion: UInt64 = 0
 
   /// - Precondition: the range is not empty.

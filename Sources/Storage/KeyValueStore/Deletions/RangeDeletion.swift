@@ -19,7 +19,8 @@ struct RangeDeletion: Sendable {
   /// The deleted keys. The tree is never empty, because compaction removes the whole
   /// `RangeDeletion` when it frees the last key.
   var keys = KeyValueBTree()
-  /// Compaction has dropped the values of the keys before this one; nil if of all keys.
+  /// The first key that still has its value; compaction has dropped those of earlier keys. Empty if
+  /// no value was dropped, and nil if all were.
   private(set) var firstWithValue: Bytes? = []
 
   /// Replaces the first record that still has its value by a copy without it, and returns both.

@@ -14,7 +14,7 @@ extension StoreView {
     collectReads(of: plan, into: &reads, &hasWritten)
     guard !reads.isEmpty else { return }
     do throws(StoreRejection) {
-      // Most transactions pass even if every later write is assumed to be in each range.
+      // Try a cheap overestimate first, which counts every later write as inside each range.
       try check(reads, comparedKeys: comparedKeys, isExact: false)
     } catch {
       try check(reads, comparedKeys: comparedKeys, isExact: true)

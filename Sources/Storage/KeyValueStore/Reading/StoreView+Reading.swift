@@ -41,6 +41,7 @@ extension StoreView {
   /// versions.
   public func isScan(_ query: RangeQuery) -> Bool { !query.isShortOnly && needsScan(query) }
 
+  /// The response to an `isShortOnly` query that is too expensive: no items, with `more` set.
   private var declinedRead: RangeResult {
     RangeResult(items: [], count: 0, more: true, readRevision: revision)
   }

@@ -2,10 +2,11 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import Determinism
 
-/// The revision to which the store was compacted when it was raised from feature level 1.
+/// The revision to which the store was compacted when it was upgraded from feature level 1.
 ///
 /// Level 1 drops the deletions at the compacted revision, so a watch cannot start there, although
-/// later levels allow that. Only a raise to level 5 or above records it: the others are frozen.
+/// later levels allow that. Only upgrades to level 5 or above record it, because the behavior of
+/// lower levels must not change.
 struct LegacyCompactionTable: ReplicatedMetadataTable {
   static let name = SnapshotTableTag.legacyCompaction
   static let version: UInt8 = 1

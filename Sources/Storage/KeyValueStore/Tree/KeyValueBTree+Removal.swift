@@ -29,8 +29,9 @@ extension KeyValueBTree {
       position, from: &node.children[index],
       low: index == 0 ? low : UnsafePointer(separators + index - 1),
       high: index == node.count - 1 ? high : UnsafePointer(separators + index))
-    // A stale revision bound would make every later search enter this subtree in vain. Tombstones
-    // need no update: they have no create revision, and a read is charged for all in its range.
+    // Recompute the child's stats if the removed record set one of its revision bounds, or later
+    // searches would enter the subtree in vain. Tombstones are exempt: they have no create
+    // revision, and a read's cost estimate already counts every tombstone in its range.
     let (all, own) = (node.childStats[index], removed.stats)
     let wasBound =
       own.maxRevision == all.maxRevision || own.minCreateRevision == all.minCreateRevision

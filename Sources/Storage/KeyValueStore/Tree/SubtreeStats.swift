@@ -4,9 +4,10 @@
 struct SubtreeStats: Equatable {
   var records = 0
   var bytes = 0
-  /// An upper bound on the records' mod revisions. Subtraction keeps both bounds.
+  /// An upper bound on the records' mod revisions. The `-` operator leaves it unchanged, as it does
+  /// `minCreateRevision`.
   var maxRevision: UInt64 = 0
-  /// A lower bound on the records' create revisions, which leads a search to a lock's holder.
+  /// A lower bound on the records' create revisions, used to find a lock's oldest key (its holder).
   var minCreateRevision = UInt64.max
 
   static func + (a: SubtreeStats, b: SubtreeStats) -> SubtreeStats {

@@ -13,7 +13,7 @@ struct QuotaTable: ReplicatedMetadataTable {
   private struct Link {
     /// The prefix, in `prefixBytes`.
     let range: Range<Int>
-    /// The quota with the longest prefix that this one's begins with, or -1.
+    /// The index of the closest enclosing quota, or -1 if there is none.
     let parent: Int
     /// The enforced limits.
     let limit: Amount
@@ -27,8 +27,8 @@ struct QuotaTable: ReplicatedMetadataTable {
   private(set) var used: [Amount] = []
   private var links: [Link] = []
   private var prefixBytes: [UInt8] = []
-  /// The number of bytes that all prefixes begin with, and the next eight of each. Comparing those
-  /// as integers decides most steps of a search.
+  /// The length of the prefix that all quotas share. `heads` has each quota's next eight bytes as
+  /// an integer, which decides most comparisons in a search.
   private var commonCount = 0
   private var heads: [UInt64] = []
   private var definitionHash: UInt64 = 0
@@ -89,14 +89,15 @@ struct QuotaTable: ReplicatedMetadataTable {
 
   // MARK: Accounting
 
-  /// Returns the innermost quota over `key`, or -1. The others are its ancestors.
+  /// The index of the quota with the longest prefix of `key`, or -1. `parent(of:)` leads to the
+  /// other quotas that apply.
   func innermost(over key: UnsafeRawBufferPointer) -> Int {
     prefixBytes.withUnsafeBytes { bytes in
       func prefix(_ index: Int) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: bytes[links[index].range])
       }
-      // Every prefix of the key is also one of the last prefix that sorts at or before the key.
-      // A key without the common bytes may end at any prefix, and then matches none.
+      // Find the last quota that sorts at or before the key. Every matching quota is that one or an
+      // ancestor of it. A key without the shared prefix may land anywhere, but then matches none.
       let wanted = head(of: key)
       var index = heads.withUnsafeBufferPointer { heads in
         heads.indices.prefixCount {

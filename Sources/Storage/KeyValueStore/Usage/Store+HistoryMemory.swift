@@ -32,7 +32,7 @@ extension Store {
       }
       (sum, revision) = (sum + next.memory, next.dueAt)
     }
-    // The remaining versions count with their average size.
+    // The search limit was reached, so estimate the freed memory from the average version size.
     let eligible = Double(statistics.historyMemory) * garbage.fraction(dueThrough: last.number)
     return max(sum, Int(eligible)) >= bytes.lowerBound ? Revision(revision) : nil
   }

@@ -16,7 +16,7 @@ extension Store {
     return result(.quotaChanged)
   }
 
-  /// Takes time in proportion to the store's history.
+  /// The bytes and keys stored under `prefix`. Takes time proportional to the store's history.
   private func amount(under prefix: Bytes) -> QuotaTable.Amount {
     KeyRange.prefix(prefix).withBounds { bounds in
       let live = contents.live.stats(in: bounds)
@@ -66,7 +66,7 @@ extension StoreView {
     var index = key.withUnsafeBytes { quotas.innermost(over: $0) }
     while index >= 0 {
       let (used, limit) = (quotas.used[index], quotas.limit(of: index))
-      // The search is skipped while no command could reach the limit.
+      // Look up whether the key is new only if one command could reach the quota's key limit.
       let isNew =
         limit.keys - used.keys < Int(Limits.writesPerTransaction)
         && key.withUnsafeBytes { live.find(KeyPosition($0)) == nil }

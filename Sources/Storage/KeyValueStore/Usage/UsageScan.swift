@@ -10,7 +10,7 @@ package struct UsageScan: Sendable {
   private var tree = 0
   /// The key at which the next step continues in that tree.
   private var next: Bytes
-  /// A prefix may appear once for each tree.
+  /// The usage per prefix so far. Until `merge`, a prefix may have one row for each tree.
   private var rows: [StorageUsage.Prefix] = []
   private var total: StorageUsage.Prefix
   private var isApproximate = false

@@ -39,8 +39,8 @@ extension StoreView {
   /// Whether deletions at exactly the compacted revision are kept. Feature level 1 drops them.
   var keepsBoundaryDeletes: Bool { level > .first }
 
-  /// Whether the values that `revision` deleted or replaced are compacted, freed or not. As in
-  /// etcd, events then have no previous value.
+  /// Whether the values that `revision` deleted or replaced are compacted, even if not yet freed.
+  /// As in etcd, that revision's watch events then have no previous value.
   func hidesPreviousValues(at revision: UInt64) -> Bool {
     level >= .completeCompaction && revision <= compacted.number
   }

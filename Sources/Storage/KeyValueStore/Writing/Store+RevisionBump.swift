@@ -28,8 +28,9 @@ extension Store {
     return Revision(first > current ? first : overflow ? current : later)
   }
 
-  /// The revision to which an operator raises a running store at `revision`. A repetition must stay
-  /// near the clock, or a later restore or raise would fall short of it.
+  /// The revision to which an operator raises a running store at `revision`. A repeated raise adds
+  /// only one second's worth of revisions. A larger jump would put the revision ahead of the
+  /// time-based value that a later restore or raise chooses.
   package static func raisedRevision(at second: UInt32, after revision: Revision) -> Revision {
     let reached = UInt32(clamping: revision.number / Limits.revisionsPerSecond)
     let isRepeated = reached >= second && reached - second < Limits.repeatedRaiseSeconds

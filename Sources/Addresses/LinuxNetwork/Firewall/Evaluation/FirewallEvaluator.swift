@@ -16,7 +16,7 @@ struct FirewallEvaluator {
   private var mayDivert = false
   private var droppingChain: String?
   private var visited: [String] = []
-  /// Each chain is evaluated once, however many rules jump to it.
+  /// By chain key, whether the packet may return from the chain. Each is evaluated only once.
   private var mayReturn: [Int: Bool] = [:]
   private var comparisons = 0
 

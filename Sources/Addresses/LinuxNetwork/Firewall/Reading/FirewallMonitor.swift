@@ -40,7 +40,7 @@ final class FirewallMonitor {
       (ruleset, digest, unconfirmedDigest) = (current.ruleset, current.digest, nil)
       return false
     }
-    // Rules that keep changing prove nothing.
+    // The ruleset changed during two scans in a row, so assume that it blocks nothing.
     guard unconfirmedDigest == nil else {
       (ruleset, digest, unconfirmedDigest) = (FirewallRuleset(), nil, current.digest)
       return false
