@@ -1,3 +1,5 @@
+import AdminJSON
+import JSONText
 import ArgumentParser
 import ClientProtocol
 import RaftTypes
@@ -139,6 +141,10 @@ struct StatusTests {
     #expect(view?.status.nodes[1] == node(2, applied: 7))
     #expect(view?.status.cutOff == [NodeID(2)])
     #expect(view?.document == leader.document)
+    var json = JSONWriter()
+    view?.status.writeJSON(to: &json)
+    let text = String(decoding: json.bytes, as: UTF8.self)
+    #expect(text.contains(#""reachable":false"#) && text.contains(#""reachable_voters":1"#))
   }
 
   @Test("the screen shows the failure tolerance, the leader and the lag")

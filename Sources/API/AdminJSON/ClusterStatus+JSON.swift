@@ -19,7 +19,7 @@ extension ClusterStatus: ParsedJSONRecord {
     .init("term", \.term), .init("leader", \.leader), .init("revision", \.revision),
     .init("vip", \.vip), .init("can_lose", \.canLose), .init("level", \.level),
     .init("newest_level", \.newestLevel), .init("behind_newest_level", \.behindNewest),
-    JSONField("nodes", get: \.nodes).parsed { (status, nodes: [NodeStatus]) in
+    JSONField("nodes", get: \.nodesAsPeersSeeThem).parsed { (status, nodes: [NodeStatus]) in
       status.nodes = nodes.sorted { $0.id < $1.id }
     },
     JSONField(optional: "joint_voters") { $0.jointVoters.isEmpty ? nil : $0.jointVoters }
@@ -27,6 +27,15 @@ extension ClusterStatus: ParsedJSONRecord {
     .init(optional: "addresses", \.addresses),
     .init("health") { StopCheck($0) },
   ]
+
+  /// The JSON has no field for `cutOff`, so a node that only a client reaches is unreachable there.
+  private var nodesAsPeersSeeThem: [NodeStatus] {
+    nodes.map { node in
+      var node = node
+      if cutOff.contains(node.id) { node.reachable = false }
+      return node
+    }
+  }
 }
 
 extension NodeStatus: ParsedJSONRecord {

@@ -92,10 +92,12 @@ extension Handshake.Rejection: CustomStringConvertible {
     case .duplicateNode(let node):
       "two processes use node ID \(node); stop the one on the copied disk or cloned machine, "
         + "and give it its own ID and an empty data directory"
+    case .unknownLevel(let levels) where levels.upperBound < .oldestLive:
+      "it runs a release before 0.4.0, which cannot connect to this one: put the old release "
+        + "back, or stop all nodes and upgrade them together (docs/guides/UPGRADING.md)"
     case .unknownLevel(let levels):
-      "one of the two nodes needs a feature level from \(levels.lowerBound.number) to "
-        + "\(levels.upperBound.number), and the other has none of them: upgrade the older node, "
-        + "as docs/guides/UPGRADING.md describes"
+      "one of the two nodes is too old for the other's feature \(levels.lowerBound): see "
+        + "docs/guides/UPGRADING.md before you upgrade or restart another node"
     case .unknownMember(let node): "\(node) is not a member: it was removed or never added"
     case .replacedDisk(let disk):
       "the cluster expects disk ID \(disk) for this node ID; waiting for the leader to admit "

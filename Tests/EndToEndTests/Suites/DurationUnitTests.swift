@@ -63,7 +63,7 @@ extension EndToEnd {
         try cluster.signal(follower, SIGSTOP)
         let refused = try await cluster.ctl("cluster", "upgrade")
         #expect(
-          refused.errors.contains("node \(follower) does not report, so"), "\(refused.errors)")
+          refused.errors.contains("node \(follower) is unreachable, so"), "\(refused.errors)")
         try cluster.signal(follower, SIGCONT)
         _ = try await eventually("the level is raised") {
           try await cluster.ctl("cluster", "upgrade").code == 0 ? true : nil

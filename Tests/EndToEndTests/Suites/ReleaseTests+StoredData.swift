@@ -55,6 +55,9 @@ extension EndToEnd.ReleaseTests {
         #expect(error?.outcome == .notApplied && error?.message.contains("cluster upgrade") == true)
         let status = try await cluster.ctl("status")
         #expect(status.output.contains("serves only from feature level 6"), "\(status.output)")
+        #expect(!status.output.contains("in progress"))
+        let wait = try await cluster.ctl("cluster", "wait", "--timeout", "2s")
+        #expect(wait.code == 1 && wait.errors.contains("needs kvctl cluster upgrade"), "\(wait)")
 
         #expect(try await node.upgrade() == .oldestLive)
         try await release.expectKeys(in: cluster)

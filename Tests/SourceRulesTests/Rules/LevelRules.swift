@@ -7,10 +7,11 @@ enum LevelRules {
   private static let store = [
     "Sources/Storage/", "/FeatureLevel.swift", "/Command.swift", "/Command+Traits.swift",
   ]
-  /// The gate, the handshake, the raise, and the client's check of its server.
+  /// The gate, the handshake, the raise, and the clients' checks of their cluster.
   private static let gatekeepers = [
     "ReplicaState", "ForcedPinCoordinator", "Handshake", "PeerConnectionManager", "PeerTracker",
     "StoreMaintenance", "RequestContext+Upgrade", "HTTPServerGroup", "KeyValueClient+Cluster",
+    "MaintenanceReadiness",
   ]
 
   /// Other code can name only the levels that `FeatureLevel` names, which are live ones.

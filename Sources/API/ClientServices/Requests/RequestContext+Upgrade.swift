@@ -50,7 +50,8 @@ extension RequestContext {
 extension NodeStatus {
   fileprivate var upgradeObstacle: String? {
     guard reachable, let senders = details?.bareDurationSenders else {
-      return "node \(id.number) does not report, so it is unknown what its clients send"
+      let problem = reachable ? "does not report" : "is unreachable"
+      return "node \(id.number) \(problem), so it is unknown what its clients send"
     }
     return senders.isEmpty ? nil : "node \(id.number) received one from \(senders)"
   }

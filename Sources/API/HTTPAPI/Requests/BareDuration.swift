@@ -20,7 +20,7 @@ struct BareDuration {
     .badRequest(
       """
       \(field) \(number) has no unit, and could mean seconds or milliseconds; write \(number)s or \
-      \(number)ms
+      \(number)ms, or upgrade kvctl or the Swift client if one of 0.4.0 sent this
       """)
   }
 

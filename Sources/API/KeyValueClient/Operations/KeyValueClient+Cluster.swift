@@ -101,11 +101,7 @@ extension KeyValueClient {
     let (status, body) = try await read(
       HTTPRequest(.get, "/v1/cluster"), ClusterStatus.readJSON)
     // A node older than 0.4.0 reports no health conditions, so its cluster would look healthy.
-    guard status.newestLevel >= .oldestLive else {
-      throw .badRequest(
-        "the node runs a release of Quoin before 0.4.0: use that release's client, or see "
-          + "docs/guides/UPGRADING.md")
-    }
+    guard status.newestLevel >= .oldestLive else { throw .olderRelease }
     return (status, body)
   }
 
@@ -131,4 +127,10 @@ extension KeyValueClient {
       }
     }
   }
+}
+
+extension ClientError {
+  package static let olderRelease = badRequest(
+    "the node runs a release of Quoin before 0.4.0: use that release's client, or see "
+      + "docs/guides/UPGRADING.md")
 }

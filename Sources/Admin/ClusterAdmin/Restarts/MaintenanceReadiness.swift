@@ -27,6 +27,9 @@ package struct MaintenanceReadiness {
     let check = StopCheck(status)
     var obstacle = check.pendingRecovery(of: node, through: commit)
     commit = status.nodes.map(\.commitIndex).max() ?? commit
+    if obstacle == nil, status.level < .oldestLive {
+      obstacle = "the cluster is at feature \(status.level), and needs kvctl cluster upgrade"
+    }
     if obstacle == nil {
       obstacle = self.obstacle(in: try await client.serviceAddresses())
     }

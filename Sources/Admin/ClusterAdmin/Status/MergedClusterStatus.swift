@@ -121,6 +121,11 @@ extension MergedClusterStatus {
       }
       throw noResponse(from: endpoints)
     }
+    // Those nodes may have a leader, so the others' lack of one proves no outage.
+    for case (let endpoint, .failure(.olderRelease)) in zip(endpoints, results)
+    where view.status.leader == nil {
+      throw CommandFailure("\(endpoint): \(ClientError.olderRelease.message)")
+    }
     if let response = await view.queryNonWitness(timeout, dialer: dialer) {
       view = MergedClusterStatus(responses + [response]) ?? view
     }

@@ -160,6 +160,8 @@ struct StatusScreen {
   /// leader, because a restarted node may then report an outdated level.
   private var levelLines: [String] {
     guard status.leader != nil, status.level < status.newestLevel else { return [] }
+    // That condition asks for the raise first, so do not invite the operator to go on rolling.
+    if status.nodes.flatMap(\.conditions).contains(where: { $0.code == .levelTooLow }) { return [] }
     let outdatedNodes = status.behindNewest.map { "\($0)" }.joined(separator: ", ")
     return [
       outdatedNodes.isEmpty

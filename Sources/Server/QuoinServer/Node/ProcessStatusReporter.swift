@@ -106,7 +106,9 @@ final class ProcessStatusReporter {
         the cluster expects a different disk for this node ID; waiting for the leader to admit \
         the new disk
         """
-      case .refused, .unexpectedPeer, .unreachable: nil
+      case .refused(let rejection):
+        if case .unknownLevel = rejection { "\(rejection)" } else { nil }
+      case .unexpectedPeer, .unreachable: nil
       }
     rejections[peer] = cause.map {
       NodeCondition(.rejected, "\(StatusPhrase.rejected) node \(peer.number): \($0)")
