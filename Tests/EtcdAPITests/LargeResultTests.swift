@@ -74,7 +74,7 @@ struct LargeResultTests {
   @Test("no further range is read after the client has left")
   func cancelled() throws {
     client.port.offloaded = []
-    try client.run(Array(repeating: all, count: Limits.inlineRanges + 1))
+    try client.run(Array(repeating: all, count: Limits.maxRangesOnEventLoop + 1))
     client.cancel()
     try #require(client.port.offloaded?.count == 1)
     let job = client.port.offloaded?.removeFirst()

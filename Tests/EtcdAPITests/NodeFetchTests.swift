@@ -43,7 +43,7 @@ struct NodeFetchTests {
       RangeQuery(range: .all, revision: Revision(2)),
     ]
     for var query in queries {
-      (query.isShortOnly, query.maxBytes) = (true, UInt32(Limits.smallResponseBytes))
+      (query.declinesExpensiveRead, query.maxBytes) = (true, UInt32(Limits.smallResponseBytes))
       let page = try client.port.store.read(query)
       #expect(page.items.isEmpty && page.more && !client.port.store.isScan(query))
     }

@@ -18,7 +18,7 @@ struct BalancerFormatTests {
     #expect(GuardRequest.forward([]).bytes == [1, 11, 0])
     var (direct, sticky, sourced) = (rule, rule, rule)
     (direct.isDirect, sticky.hasClientAffinity, sourced.source) = (true, true, target.address)
-    for rules in [[direct], [sticky], [sourced], [rule, rule]] { #expect(!rules.arePlain) }
+    for rules in [[direct], [sticky], [sourced], [rule, rule]] { #expect(!rules.fitShortEncoding) }
   }
 
   @Test("the largest rules, observations and chunks fit")

@@ -45,7 +45,8 @@ struct DurationUnitTests {
       let rejected = try #require(try send(line, body, level: 7).response)
       #expect(rejected.status == 400 && rejected.text.contains("3600s or 3600ms"))
       let accepted = try send(line, body, level: 6)
-      #expect(accepted.response?.text == nil && accepted.http.node.bareDurationSenders.count == 1)
+      #expect(
+        accepted.response?.text == nil && accepted.http.node.unitlessDurationClients.count == 1)
     }
   }
 
@@ -54,7 +55,7 @@ struct DurationUnitTests {
     let (http, response) = try send(
       request.line.replacing("=N", with: "=3600ms"), request.body.replacing("N", with: "3600ms"),
       level: level)
-    #expect(response?.text == nil && http.node.bareDurationSenders.isEmpty)
+    #expect(response?.text == nil && http.node.unitlessDurationClients.isEmpty)
   }
 
   @Test(
@@ -101,7 +102,7 @@ struct DurationUnitTests {
     var nodes: [NodeStatus] = [.example(1, role: .leader), .example(2, role: .follower)]
     for (index, report) in ["", senders].enumerated() {
       nodes[index].details = NodeProcessInfo()
-      nodes[index].details?.bareDurationSenders = report
+      nodes[index].details?.unitlessDurationClients = report
     }
     let status = ClusterStatus(
       cluster: ClusterID(1, epoch: 1), term: Term(7), leader: NodeID(1), revision: Revision(40),

@@ -58,7 +58,7 @@ struct FairnessTests {
     #expect(http.node.pendingCalls.count == 66)
     let accounts = http.server.group.accounts
     #expect(accounts.usage.first.map { ($0.id, $0.rejections) == (.user("noisy"), 1) } == true)
-    #expect(accounts.takeExhausted() == [.requests])
+    #expect(accounts.takeDeniedResources() == [.requests])
   }
 
   @Test("stalled uploads take nothing without a login, and only their user's share with one")

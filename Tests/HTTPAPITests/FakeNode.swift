@@ -52,9 +52,9 @@ final class FakeNode: ClientCallPort, HTTPNodeDelegate {
   var checks: [NodeHealth.Check] = []
 
   var isReplayingLog = false
-  private(set) var bareDurationSenders: [String] = []
+  private(set) var unitlessDurationClients: [String] = []
 
-  func recordBareDuration(from sender: String) { bareDurationSenders.append(sender) }
+  func recordUnitlessDuration(from sender: String) { unitlessDurationClients.append(sender) }
 
   var vipReport = VIPReport()
   private(set) var announcements = 0

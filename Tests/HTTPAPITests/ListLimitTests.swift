@@ -25,9 +25,10 @@ struct ListLimitTests {
   @Test("the roles of a new user are limited")
   func roles() throws {
     func parse(end: String) throws -> AuthRequestBody {
-      try AuthRequestBody(body("roles", Limits.listedRoles, end: end), allowing: [.roles], like: "")
+      try AuthRequestBody(
+        body("roles", Limits.maxRolesOfNewUser, end: end), allowing: [.roles], like: "")
     }
-    #expect(try parse(end: "]}").roles.count == Limits.listedRoles)
+    #expect(try parse(end: "]}").roles.count == Limits.maxRolesOfNewUser)
     #expect(throws: ClientError(.auth(.tooMany))) { try parse(end: ",!") }
   }
 

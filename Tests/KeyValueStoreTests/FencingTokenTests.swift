@@ -41,7 +41,7 @@ struct FencingTokenTests {
 
   @Test("a token follows the time, so that it also grows after a restore")
   mutating func restore() throws {
-    store.raise(to: .timedTokens)
+    store.raise(to: .timeBasedFencingTokens)
     #expect(assign(at: 1000) == 1_000_000)
     let backup = try store.restored()
     for _ in 0..<5 { _ = assign(at: 2000) }
@@ -52,7 +52,7 @@ struct FencingTokenTests {
 
   @Test("the last token outlives its address and a snapshot")
   mutating func removal() throws {
-    store.raise(to: .timedTokens)
+    store.raise(to: .timeBasedFencingTokens)
     #expect(assign(at: 1000) == 1_000_000)
     store.apply(.service(.remove(service.address)), time: 1000)
     #expect(assign(at: 1000) == nil && store.services.entries.isEmpty)
@@ -63,13 +63,13 @@ struct FencingTokenTests {
 
   @Test("an adopted pin raises the floor, even if its host's clock was ahead")
   mutating func adoption() {
-    store.raise(to: .timedTokens)
+    store.raise(to: .timeBasedFencingTokens)
     #expect(adopt(9_000_000) == .serviceChanged && hold?.token == 9_000_001)
   }
 
   @Test("no clock takes a token to 2^53", arguments: [9_007_199_254_740, 1 << 62] as [UInt64])
   mutating func limit(time: UInt64) throws {
-    store.raise(to: .timedTokens)
+    store.raise(to: .timeBasedFencingTokens)
     #expect(assign(at: 1000) == 1_000_000)
     #expect(assign(at: time) == 1_000_001)
     #expect(adopt(.max) == .serviceChanged && hold?.token == 1_000_002)

@@ -16,7 +16,7 @@ struct DataDirectoryKeeperTests {
       }
       let keeper = DataDirectoryKeeper(files.root) { _ in 0 }
       try keeper.lock()
-      keeper.rememberOtherFiles()
+      keeper.cacheSmallFiles()
       files.keeper = keeper
       try body(keeper, files)
     }
@@ -41,7 +41,7 @@ struct DataDirectoryKeeperTests {
   func removedOnPurpose(checks: Int) throws {
     try use { keeper, files in
       try files.remove("tls/node.key")
-      for _ in 0..<checks { keeper.rememberOtherFiles() }
+      for _ in 0..<checks { keeper.cacheSmallFiles() }
       try files.remove("lock")
       #expect(try keeper.findLoss() == "lock")
       try keeper.restore()

@@ -34,7 +34,7 @@ final class RequestGenerator: ClientReplyReceiver {
       let key = Array("key-\(String(repeating: "0", count: 8 - digits.count))\(digits)".utf8)[...]
       guard operation == .put else {
         var query = RangeQuery(range: .key(key))
-        query.isShortOnly = true
+        query.declinesExpensiveRead = true
         return .read(query, .linearizable)
       }
       let value = (0..<256).map { _ in UInt8(ascii: "a") + UInt8(random.below(26)) }

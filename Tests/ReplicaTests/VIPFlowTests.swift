@@ -190,7 +190,7 @@ struct VIPFlowTests {
   @Test("stored flows are bounded, and tickled in message-sized chunks")
   func bounds() {
     var (replicas, holder, _) = ReplicaTestCluster.withLeader()
-    let kept = PeerProtocol.Limits.flowsKept
+    let kept = PeerProtocol.Limits.maxTrackedFlows
     let chunkSize = PeerProtocol.Limits.flows
     replicas.step(holder, .flows(opened: flows(1..<kept + 1000), closed: []))
     replicas.advance(.milliseconds(100))

@@ -52,7 +52,7 @@ struct RecordFormatTests {
   @Test("pitfall 53: a header with invalid sizes is rejected despite a valid checksum")
   func bounds() {
     let bad = [
-      header(raw: Limits.rawRecord + 1), header(count: 2), header(count: 0),
+      header(raw: Limits.maxRawRecordBytes + 1), header(count: 2), header(count: 0),
       header(stored: 30, raw: 29, encoding: .lz4), header(stored: 0, raw: 40, encoding: .lz4),
       header(stored: 30, raw: 40),
     ]

@@ -32,7 +32,7 @@ struct SegmentScannerTests {
     let slots = try LogFixtures.open(disk, Self.options).recovery.slots
     #expect(slots.dropFirst().map(\.position) == entries.map(\.position))
     #expect(try LogFixtures.open(disk, Self.options).recovery.notes == [])
-    #expect(disk.largestRead == Limits.segmentRead)
+    #expect(disk.largestRead == Limits.segmentReadBytes)
   }
 
   // After a failed sync, the kernel may drop pages that never reached the disk.
@@ -56,7 +56,7 @@ struct SegmentScannerTests {
     let (disk, _) = try Self.disk()
     var (intact, records) = (try Self.scanner(disk), [ScannedRecord]())
     while let record = try intact.next() { records.append(record) }
-    let large = try #require(records.first { $0.header.stored > 2 * Limits.segmentRead })
+    let large = try #require(records.first { $0.header.stored > 2 * Limits.segmentReadBytes })
     disk.flip(intact.path, bit: large.header.offset * 8)
     var (scanner, found) = (try Self.scanner(disk), [ScannedRecord]())
     while let record = try scanner.next() { found.append(record) }

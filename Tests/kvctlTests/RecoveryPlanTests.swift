@@ -106,7 +106,7 @@ struct RecoveryPlanTests {
     ]
     for (voters, left, atRisk, quorum) in cases {
       let plan = try RecoveryPlan(left.map { Fixtures.replica($0, [0, 1, 1], voters: voters) })
-      #expect(plan.mayLoseMore == atRisk, "\(left) of \(voters)")
+      #expect(plan.mayLoseAcknowledgedWrites == atRisk, "\(left) of \(voters)")
       #expect(plan.hasQuorum == quorum, "\(left) of \(voters)")
       #expect(plan.lostVoters.map(\.number) == voters.filter { !left.contains($0) })
     }
@@ -126,7 +126,7 @@ struct RecoveryPlanTests {
       }
       let majorities = subsets.filter { $0.count > voters.count / 2 }
       let escapes = majorities.contains { majority in majority.allSatisfy { !left.contains($0) } }
-      #expect(plan.mayLoseMore == escapes, "\(left) of \(voters)")
+      #expect(plan.mayLoseAcknowledgedWrites == escapes, "\(left) of \(voters)")
       let covered = majorities.contains { majority in majority.allSatisfy(left.contains) }
       #expect(plan.hasQuorum == covered, "\(left) of \(voters)")
     }
@@ -139,12 +139,12 @@ struct RecoveryPlanTests {
     let open = Fixtures.replica(1, [0, 1, 1, 1], changes: [3: change])
     let plan = try RecoveryPlan([open])
     #expect(plan.membership == change && plan.configurations.count == 2)
-    #expect(plan.hasQuorum && plan.mayLoseMore)
+    #expect(plan.hasQuorum && plan.mayLoseAcknowledgedWrites)
     // A snapshot taken after the change proves that it was committed.
     let proven = Fixtures.replica(
       1, [0, 1, 1, 1], snapshots: [Fixtures.snapshot(1, 4, [1])], changes: [3: change])
     let settled = try RecoveryPlan([proven])
-    #expect(settled.configurations == [change] && !settled.mayLoseMore)
+    #expect(settled.configurations == [change] && !settled.mayLoseAcknowledgedWrites)
   }
 
   @Test("§6: under joint consensus, data is at risk if the incoming majority is lost")
@@ -162,9 +162,9 @@ struct RecoveryPlanTests {
       try RecoveryPlan(
         ids.map { Fixtures.replica($0, [], from: Fixtures.position(1, 4), snapshots: [snapshot]) })
     }
-    #expect(try plan([1]).mayLoseMore)
-    #expect(try plan([1, 2]).mayLoseMore, "the others may have finished the change")
-    #expect(try !plan([3, 4]).mayLoseMore)
+    #expect(try plan([1]).mayLoseAcknowledgedWrites)
+    #expect(try plan([1, 2]).mayLoseAcknowledgedWrites, "the others may have finished the change")
+    #expect(try !plan([3, 4]).mayLoseAcknowledgedWrites)
     #expect(try !plan([1, 2]).hasQuorum)
     #expect(try plan([1, 3, 4]).hasQuorum)
   }
@@ -176,11 +176,11 @@ struct RecoveryPlanTests {
     }
     #expect(try two(Fixtures.replica(2, [0, 1, 1])).hasQuorum)
     #expect(try !two(Fixtures.replica(2, [0, 1, 1], disk: 0xEE)).hasQuorum)
-    #expect(try two(Fixtures.replica(2, [0, 1, 1], disk: 0xEE)).mayLoseMore)
-    #expect(try two(Fixtures.replica(2, [0, 1], isTruncated: true)).mayLoseMore)
+    #expect(try two(Fixtures.replica(2, [0, 1, 1], disk: 0xEE)).mayLoseAcknowledgedWrites)
+    #expect(try two(Fixtures.replica(2, [0, 1], isTruncated: true)).mayLoseAcknowledgedWrites)
     // A node without its hard state cannot vote, but its log still has every entry it acknowledged.
     let withoutHardState = try two(Fixtures.replica(2, [0, 1, 1], hardState: nil))
-    #expect(!withoutHardState.hasQuorum && !withoutHardState.mayLoseMore)
+    #expect(!withoutHardState.hasQuorum && !withoutHardState.mayLoseAcknowledgedWrites)
   }
 
   @Test("directories that do not belong together are refused, and the odd one is named")

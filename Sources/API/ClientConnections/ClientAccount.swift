@@ -16,7 +16,7 @@ package final class ClientAccount: Sendable {
   package let id: ClientUsage.ID
   let requestCount = Atomic<UInt64>(0)
   let rejectionCount = Atomic<UInt64>(0)
-  /// The resource that was last denied, since `ClientAccounts.takeExhausted` was called.
+  /// The resource that was last denied, since `ClientAccounts.takeDeniedResources` was called.
   let denied = Mutex<ClientResource?>(nil)
   /// The counts of requests and rejections when the last two periods began.
   let periodStarts = Mutex<(previous: SIMD2<UInt64>, current: SIMD2<UInt64>)>((.zero, .zero))

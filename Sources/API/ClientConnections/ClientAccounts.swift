@@ -63,7 +63,7 @@ package final class ClientAccounts: Sendable {
   }
 
   /// Returns the resources that were denied since the last call.
-  package func takeExhausted() -> [ClientResource] {
+  package func takeDeniedResources() -> [ClientResource] {
     let denied = all.compactMap { account in account.denied.withLock { $0.take() } }
     return ClientResource.allCases.filter(denied.contains)
   }

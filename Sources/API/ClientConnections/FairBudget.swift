@@ -63,7 +63,7 @@ package struct BudgetCharge {
   }
 
   /// Like `admits`, for a charge that covers many requests, which all count against their user.
-  package func admitsAnother(_ more: Int, isUrgent: Bool = false) -> Bool {
+  package func admitsAnotherRequest(_ more: Int, isUrgent: Bool = false) -> Bool {
     budget.admits(more, for: account, isUrgent: isUrgent)
   }
 

@@ -26,7 +26,7 @@ extension ClientError {
 extension ClientError.Cause {
   /// Infers the cause from an error's message, for the formats that have no field for it: the JSON
   /// of release 0.4.0, and the reply to a forwarded call.
-  package init?(releasedMessage message: String, code: ClientError.Code) {
+  package init?(inferredFromMessage message: String, code: ClientError.Code) {
     switch code {
     case .stopping where message.contains(StatusPhrase.superseded): self = .superseded
     case .badRequest where message.contains("speaks TLS"): self = .tlsRequired

@@ -27,7 +27,7 @@ extension ClientError: BinaryCoded {
     }
     self.init(
       code, message, outcome: outcome, retryable: retryable, leader: leader,
-      cause: Cause(releasedMessage: message, code: code))
+      cause: Cause(inferredFromMessage: message, code: code))
   }
 }
 

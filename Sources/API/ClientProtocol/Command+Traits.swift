@@ -51,7 +51,7 @@ extension Command.Operation {
       .service(.redefine(let service, _)) where service.options.needsLevel6:
       FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change addresses")
     case .service(.pin(_, .adopt(_, let next, _))) where next.pinToken != nil:
-      FeatureAndAuditTraits(level: .timedTokens, auditAction: "change addresses")
+      FeatureAndAuditTraits(level: .timeBasedFencingTokens, auditAction: "change addresses")
     case .service(.resume):
       FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change addresses")
     case .service(let operation) where operation.needsLevel5:

@@ -79,8 +79,8 @@ package struct NodeInfoField: Sendable {
   static let forPeers =
     all + [
       Self(
-        name: "bare_duration_senders", kind: .string, read: { $0.bareDurationSenders },
-        write: { $0.bareDurationSenders = $1 })
+        name: "bare_duration_senders", kind: .string, read: { $0.unitlessDurationClients },
+        write: { $0.unitlessDurationClients = $1 })
     ]
 
   package static func named(_ name: String) -> Self? {

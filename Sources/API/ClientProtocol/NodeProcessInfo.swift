@@ -45,7 +45,7 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package var clientTLS: String?
   package var memberTLS: String?
   /// The clients that recently sent a duration without a unit: empty if none, and nil if unknown.
-  package var bareDurationSenders: String?
+  package var unitlessDurationClients: String?
 
   package init() {}
 

@@ -31,7 +31,7 @@ public struct RangeQuery: Hashable, Sendable {
   package var selection = Selection.all
   /// Whether the store declines the read if it needs a scan or exceeds `maxBytes`. The result then
   /// has `more` set and no items, and the caller reads from a `StoreView` instead. Not encoded.
-  package var isShortOnly = false
+  package var declinesExpensiveRead = false
   /// The maximum number of items, or nil for no client-specified limit.
   public var limit: UInt32?
   /// The maximum total size of a page's keys and values, or nil for no client-specified limit. The

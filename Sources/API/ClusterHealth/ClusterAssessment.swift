@@ -64,7 +64,7 @@ package struct ClusterAssessment: Hashable, Sendable {
     let found = ProblemFinder(status: status, quorum: quorum).problems
     problems = found.filter(\.isOutage) + found.filter { !$0.isOutage }
     self.quorum = quorum
-    toleratedFailures = quorum.isLed ? status.survivableFailures : 0
+    toleratedFailures = quorum.hasLeaderAndQuorum ? status.survivableFailures : 0
     (reads, writes) = (quorum.reads, quorum.writes)
     vip = status.vip.map { vip in
       guard let holder = status.nodes.first(where: { $0.id == vip.holder }) else {
@@ -84,7 +84,9 @@ package struct ClusterAssessment: Hashable, Sendable {
     }
     if hasOutage(.superseded) { return .superseded }
     if quorum.voters == 0 { return .notMember }
-    if !quorum.isLed { return quorum.reachable < quorum.needed ? .noQuorum : .noLeader }
+    if !quorum.hasLeaderAndQuorum {
+      return quorum.reachable < quorum.needed ? .noQuorum : .noLeader
+    }
     if !quorum.canCommit || quorum.leader?.has(.diskFull) == true { return .cannotWrite }
     if hasOutage(.certificateInvalid, .clientsClosed) { return .clientsRefused }
     if quorum.writes == .limited { return .writesLimited }
@@ -127,19 +129,19 @@ package struct QuorumEvidence: Hashable, Sendable {
   }
 
   package var needed: Int { voters / 2 + 1 }
-  package var isLed: Bool { leader != nil && reachable >= needed }
-  var canCommit: Bool { isLed && storing >= needed }
+  package var hasLeaderAndQuorum: Bool { leader != nil && reachable >= needed }
+  var canCommit: Bool { hasLeaderAndQuorum && storing >= needed }
   var isComplete: Bool { reachable == voters }
 
   /// Whether reads work for the reporting node's clients. Unknown if that node follows a leader but
   /// sees no quorum, because the status responses may only have been late.
   var reads: ClusterAssessment.Availability {
-    guard isLed else { return isLeaderKnown ? .unknown : .failing }
+    guard hasLeaderAndQuorum else { return isLeaderKnown ? .unknown : .failing }
     return leader?.refusesClients == true ? .failing : .working
   }
 
   var writes: ClusterAssessment.Availability {
-    if isLed, !canCommit || leader?.has(.diskFull) == true { return .failing }
+    if hasLeaderAndQuorum, !canCommit || leader?.has(.diskFull) == true { return .failing }
     return reads == .working && leader?.has(.memoryFull) == true ? .limited : reads
   }
 }

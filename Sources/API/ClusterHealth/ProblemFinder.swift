@@ -35,7 +35,7 @@ struct ProblemFinder {
       let message = "is not a member (it was removed, or has not been added)"
       conditions.append(NodeCondition(.notMember, message))
     }
-    conditions.removeAll { $0.message == StatusPhrase.idleCopy }
+    conditions.removeAll { $0.message == StatusPhrase.copyWithNothingDisabled }
     // The leader's conditions only summarize address problems. Drop them if the full list is known.
     let abridged: [HealthCode] = [.addressDown, .addressUnknown, .addressNoFailover]
     let isListed = status.addresses != nil || areAddressesDisabled
@@ -71,8 +71,8 @@ struct ProblemFinder {
   private func causesOutage(_ code: HealthCode, on node: NodeStatus) -> Bool {
     let isLeader = node.id == status.leader
     switch code {
-    case .superseded, .notMember, .rejected: return !quorum.isLed
-    case .logCorrupt, .stateCorrupt: return node.isVoter && !quorum.isLed
+    case .superseded, .notMember, .rejected: return !quorum.hasLeaderAndQuorum
+    case .logCorrupt, .stateCorrupt: return node.isVoter && !quorum.hasLeaderAndQuorum
     case .peerUnreachable, .nodeUnreachable: return node.isVoter && !quorum.canCommit
     case .diskHung, .filesLost: return node.isVoter && !quorum.canCommit
     case .diskFull: return isLeader || node.isVoter && !quorum.canCommit
@@ -114,7 +114,9 @@ struct ProblemFinder {
 
   private var leadership: [Problem] {
     let twoVoters = Problem(.twoVoters, ClusterStatus.twoVotersWarning)
-    guard !quorum.isLed, quorum.voters > 0 else { return quorum.voters == 2 ? [twoVoters] : [] }
+    guard !quorum.hasLeaderAndQuorum, quorum.voters > 0 else {
+      return quorum.voters == 2 ? [twoVoters] : []
+    }
     guard quorum.reachable >= quorum.needed else {
       let message = "no quorum: \(quorum.reachable) of \(quorum.voters) voters can be reached"
       return [Problem(.noQuorum, message, isOutage: true)]
@@ -133,7 +135,7 @@ struct ProblemFinder {
     status.failedLinks.map { from, to in
       Problem(
         .linkDown, of: from.id, "cannot connect to \(to.id) at \(to.peerAddress)",
-        isOutage: !quorum.isLed && from.isVoter && to.isVoter)
+        isOutage: !quorum.hasLeaderAndQuorum && from.isVoter && to.isVoter)
     }
   }
 
@@ -165,7 +167,8 @@ struct ProblemFinder {
 
   private var vip: [Problem] {
     guard let vip = status.vip, vip.holder == nil else { return [] }
-    let state = quorum.isComplete || quorum.isLed ? "no holder" : "no holder that can be reached"
+    let state =
+      quorum.isComplete || quorum.hasLeaderAndQuorum ? "no holder" : "no holder that can be reached"
     return [Problem(.vipDown, "the VIP \(vip.address) has \(state)", isOutage: true)]
   }
 

@@ -20,7 +20,8 @@ package struct StopCheck: Sendable {
 
   /// What stopping `node` would cost, or nil if nothing.
   package func obstacle(toStopping node: NodeStatus) -> String? {
-    assessment.quorum.isLed ? costs(ofStopping: node).first?.message : leadershipObstacle
+    assessment.quorum.hasLeaderAndQuorum
+      ? costs(ofStopping: node).first?.message : leadershipObstacle
   }
 
   /// All that stopping `node` would cost in a cluster that has a leader, the quorum first.

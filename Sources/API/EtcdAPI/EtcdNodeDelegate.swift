@@ -62,8 +62,8 @@ package protocol SnapshotByteSource: Sendable {
 package struct EtcdSettings: Sendable {
   /// The allowed values of `requestBytes`. The upper bound ensures that a request fits into one log
   /// entry, together with any existing values preserved by etcd's `ignore_value` option.
-  package static let requestRange = Limits.configuredRequestBytes
-  package static let progressRange = Limits.configuredProgress
+  package static let requestRange = Limits.requestBytesRange
+  package static let progressRange = Limits.progressIntervalRange
 
   /// The maximum size of a write request, in bytes.
   package var requestBytes = Limits.requestBytes

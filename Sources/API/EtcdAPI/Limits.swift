@@ -11,7 +11,7 @@ enum Limits {
   /// Default maximum size of an encoded write command. It is large enough for a Kubernetes-style
   /// transaction (compare, put and read of one key) with a maximum-size key and value.
   static let requestBytes = SizeLimits.valueBytes + 4 * SizeLimits.keyBytes
-  static let configuredRequestBytes = 1 << 10...8 << 20
+  static let requestBytesRange = 1 << 10...8 << 20
   /// Maximum length of each of a transaction's compare, success and failure lists. A nested
   /// transaction may use only the part of this limit that its parent left unused.
   static let transactionSteps = SizeLimits.transactionOperations
@@ -83,7 +83,7 @@ enum Limits {
   /// default.
   static let rangeStreamBytes = 1 << 20
   /// Maximum number of short ranges in a request that are read directly on the event loop.
-  static let inlineRanges = 16
+  static let maxRangesOnEventLoop = 16
   /// Minimum batch size for a range read that has both a sort order and a limit. To bound memory,
   /// the collected keys are sorted and cut down to the limit whenever there are more than `2 *
   /// max(minSortBatch, limit)` of them.
@@ -114,7 +114,7 @@ enum Limits {
   static let callBytes = 8 << 10
   /// A transaction of many small operations is far more work than its size suggests. It counts as
   /// this multiple of its size, up to `transactionBytes`, so that a flood keeps the log short.
-  static let transactionFactor = 32
+  static let transactionWeightFactor = 32
   static let transactionBytes = 64 << 10
   /// A connection's flow-control window is not replenished while this many request bytes are
   /// queued.
@@ -128,7 +128,7 @@ enum Limits {
   /// Maximum unsent response bytes per stream, beyond which its next request fails.
   static let streamUnsentBytes = 64 << 20
   /// The estimated memory overhead of a queued message.
-  static let unsentOverhead = 512
+  static let queuedMessageOverheadBytes = 512
   /// Maximum total size of the requests that are incomplete or wait to run, across all clients.
   static let partialRequestBytes = 128 << 20
   /// The floor of `partialRequestBytes` on a node with little memory: one connection's flow-control
@@ -142,7 +142,7 @@ enum Limits {
   /// its client can log in.
   static let guaranteedStreams = 4
   /// A drain waits for the first message of a renewal stream that is younger than this.
-  static let firstRenewal = TimeAmount.seconds(1)
+  static let firstRenewalWait = TimeAmount.seconds(1)
   /// `grpc-message` is cut to this length. When escaped, it still fits into one frame and into the
   /// 8 KiB of metadata that clients accept.
   static let statusMessageBytes = 2 << 10
@@ -160,13 +160,13 @@ enum Limits {
   /// Default interval between watch progress notifications in milliseconds, as Kubernetes
   /// configures for etcd.
   static let progress: UInt32 = 5000
-  static let configuredProgress: ClosedRange<UInt32> = 100...3_600_000
+  static let progressIntervalRange: ClosedRange<UInt32> = 100...3_600_000
   /// How often `Health/Watch` looks for a change.
   static let healthInterval = TimeSpan.milliseconds(250)
   /// Polling interval and maximum number of polls while waiting for a membership change to
   /// complete. Together they allow three seconds, enough for an election.
   static let membershipInterval = TimeSpan.milliseconds(20)
-  static let membershipReads = 150
+  static let maxMembershipPolls = 150
   /// A learner can be promoted to voter only after it has replicated at least this percentage of
   /// the leader's log, as in etcd.
   static let learnerReadyPercent: UInt64 = 90

@@ -48,7 +48,7 @@ package protocol HTTPNodeDelegate: AnyObject {
   /// is on disk, or an error on failure.
   func dismiss(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void)
   /// Notes that a client has sent a duration without a unit, which feature level 7 would reject.
-  func recordBareDuration(from sender: String)
+  func recordUnitlessDuration(from sender: String)
 }
 
 // The defaults describe a node without addresses, recovery epochs or metrics of its own.
@@ -106,7 +106,7 @@ extension HTTPNodeDelegate {
     completion(.noCluster)
   }
 
-  package func recordBareDuration(from sender: String) {}
+  package func recordUnitlessDuration(from sender: String) {}
 }
 
 /// The contents of `/metrics`.

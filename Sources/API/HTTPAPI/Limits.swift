@@ -140,7 +140,7 @@ package struct Limits: Hashable, Sendable {
   static let queuedFlowEvents = 65_536
   /// A longer gap between two steps of a drain means that the node itself stalled, so that time
   /// does not count toward the clients' timeout.
-  static let drainStall = TimeAmount.milliseconds(10)
+  static let drainStallThreshold = TimeAmount.milliseconds(10)
   /// Linux's minimum TCP retransmission timeout.
   static let retransmission = TimeAmount.milliseconds(200)
   /// If the kernel does not report unfinished TCP handshakes, a drain assumes that there are some
@@ -164,7 +164,7 @@ package struct Limits: Hashable, Sendable {
   /// Maximum wait for a lock or election: one day.
   static let waitMilliseconds: UInt64 = 86_400_000
   /// How long a lock waiter without `timeout_ms` tolerates a cluster with no leader.
-  static let lockOutage = TimeSpan.seconds(15)
+  static let lockOutageTolerance = TimeSpan.seconds(15)
   /// Maximum duration of a long poll for a change to a key.
   static let keyWaitMilliseconds: UInt64 = 60_000
   /// Default idle timeout of a web session that is created without a `ttl`: 30 minutes.
@@ -173,13 +173,13 @@ package struct Limits: Hashable, Sendable {
   static let sessionPrefixBytes = 512
   /// Maximum number of individually listed keys in one read; etcd's limit for a transaction.
   static let keysPerRead = 128
-  /// The default and maximum rows of a usage report. `usageLabels` is the number of clients or
-  /// quotas that the metrics list by name.
+  /// The default and maximum rows of a usage report. `maxUsageMetricLabels` is the number of
+  /// clients or quotas that the metrics list by name.
   static let usageRows: (standard: UInt64, maximum: UInt64) = (20, 1000)
-  static let usageLabels = 10
+  static let maxUsageMetricLabels = 10
   /// Maximum length of a new user's `roles`, including duplicates. With the user, they are the
   /// 1,000 changes that one command can hold.
-  static let listedRoles = 999
+  static let maxRolesOfNewUser = 999
   /// Maximum length of a member's `host:port`, enough for a DNS name, brackets and a port. The
   /// length needs its own check, because a valid port can have any number of leading zeros, and the
   /// log decoder rejects addresses over 300 bytes.

@@ -49,7 +49,7 @@ public struct ClientConfiguration: Sendable {
   }
 
   /// Throws unless passwords and tokens may be sent to every endpoint.
-  package func checkSecrets() throws(ClientError) {
+  package func checkSecretsMayBeSent() throws(ClientError) {
     guard let endpoint = endpoints.first(where: { !maySendSecrets(to: $0) }) else { return }
     throw .badRequest(
       "no password or token was sent to \(endpoint), because it would cross the network in "

@@ -12,7 +12,7 @@ enum Limits {
   static let etcdIdleTimeout: Duration = .seconds(1500)
   /// Extra time allowed for etcd's response to a lease list request. The list is not paginated, and
   /// a million leases take several seconds.
-  static let etcdLeaseList: Duration = .seconds(5)
+  static let etcdLeaseListExtraTime: Duration = .seconds(5)
   /// Maximum number of characters shown from an etcd error message. Genuine etcd messages have
   /// fewer than 100.
   static let etcdMessageLength = 300
@@ -49,7 +49,7 @@ enum Limits {
   /// How long a watch or blocking request keeps retrying rejected TLS handshakes, as a multiple of
   /// the client's `deadline` setting. With the default deadline this is 15 s, which is enough for a
   /// node to load new certificates or for the cluster to elect a leader.
-  static let rejectedDeadlines = 3
+  static let tlsRejectionDeadlineMultiple = 3
   /// Maximum number of watch events buffered for one revision, whose events are delivered together.
   /// Deleting a million keys produces tens of MB of events.
   static let revisionEvents = 10_000_000
@@ -59,7 +59,7 @@ enum Limits {
   static let idempotencyKeyBurst = 1000
   /// How long a client uses its password before it exchanges the password for a token. The delay
   /// spares short-lived commands the extra login request.
-  static let firstLogin: Duration = .milliseconds(500)
+  static let firstLoginDelay: Duration = .milliseconds(500)
   /// The interval between login attempts, which keep failing while authentication is disabled.
   static let loginRetry: Duration = .seconds(60)
   /// The interval at which a login token is replaced. It is far shorter than a token's twelve-hour

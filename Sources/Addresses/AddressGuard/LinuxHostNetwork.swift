@@ -96,7 +96,7 @@ package final class LinuxHostNetwork: HostNetwork {
         return link
       }
       ownHardware = Set(links.compactMap(\.hardware))
-      let entries = try addresses.exceptOtherGuards().compactMap { entry in
+      let entries = try addresses.allExceptOtherGuards().compactMap { entry in
         IPNetwork(entry.address, length: Int(entry.prefixLength)).map {
           var address = HostObservation.Address($0, link: entry.interface, isManaged: entry.isOurs)
           address.isPinned = entry.isPinned

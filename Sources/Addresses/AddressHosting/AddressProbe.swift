@@ -50,9 +50,9 @@ struct AddressProbe: Sendable {
     let rules = rules.filter { isOutside && !$0.isUDP && !$0.buckets.isEmpty }
     round = Round(
       addresses: isOutside ? hello.addresses.map(\.address) : [], rules: rules,
-      giveUpAt: context.now + Limits.probeRound)
+      giveUpAt: context.now + Limits.probeRoundTimeout)
     for rule in rules {
-      for target in Self.coversBackends(rule) ? rule.activeTargets : [nil] as [Target?] {
+      for target in Self.probesEachBackend(rule) ? rule.activeTargets : [nil] as [Target?] {
         connect(to: target, of: rule, isControl: false, &context)
       }
     }
@@ -92,7 +92,7 @@ struct AddressProbe: Sendable {
 
   /// Whether to probe every backend. In direct mode, each needs its own setup for the address. With
   /// client affinity, the probing host cannot choose which backend it reaches.
-  private static func coversBackends(_ rule: PortForwardingRule) -> Bool {
+  private static func probesEachBackend(_ rule: PortForwardingRule) -> Bool {
     rule.isDirect && !rule.hasClientAffinity
   }
 
@@ -105,7 +105,7 @@ struct AddressProbe: Sendable {
       }
       guard !failed.isEmpty else { continue }
       let targets =
-        Self.coversBackends(rule)
+        Self.probesEachBackend(rule)
         ? failed.compactMap(\.target)
         : Array(rule.activeTargets.prefix(rule.hasClientAffinity ? .max : Limits.probedBackends))
       for target in targets {
@@ -127,7 +127,7 @@ struct AddressProbe: Sendable {
     let id = context.start(task)
     round?.connections.append(
       Connection(id: id, listener: rule.listener, target: target, isControl: isControl))
-    round?.connectionsEnd = context.now + Limits.probeConnection
+    round?.connectionsEnd = context.now + Limits.probeConnectTimeout
   }
 
   private mutating func endConnections(_ context: inout HostingContext) {
@@ -165,7 +165,7 @@ struct AddressProbe: Sendable {
       // With affinity, all of this host's connections may have gone to one dead backend.
       if rule.hasClientAffinity, !dead.isEmpty, dead.count < rule.activeTargets.count { continue }
       record(path, dead.isEmpty ? .balancer : .deadBackends, passes: !served.isEmpty)
-      guard Self.coversBackends(rule), !served.isEmpty else { continue }
+      guard Self.probesEachBackend(rule), !served.isEmpty else { continue }
       for target in rule.activeTargets where !dead.contains(target) {
         record(
           "\(path) that go to \(target.address)", .directBackend,

@@ -16,13 +16,13 @@ enum Limits {
   static let registrationKeyBytes = 256
   static let registrationValueBytes = 64
   /// How long a standby follows a silent holder's verdicts on backends. It outlasts a failover.
-  static let verdictMemory = TimeSpan.seconds(30)
+  static let holderVerdictLifetime = TimeSpan.seconds(30)
   /// How old a backend's traffic counts may be. Scanning a large flow table takes seconds.
   static let trafficValidity = TimeSpan.seconds(30)
   /// The maximum length of a backend's remark, so that the status of all backends fits in one peer
   /// frame, and the maximum number of backends named in a health remark.
   static let backendRemarkBytes = 160
-  static let namedBackends = 4
+  static let maxBackendsInRemark = 4
   /// The delay before resending a rejected change of a held address group or a unit's stop timeout.
   static let updateRetry = TimeSpan.seconds(2)
   /// How long a pin may take: to connect, probe for 4 s and stop a stray unit if it is forced.
@@ -45,7 +45,7 @@ enum Limits {
   static let maxTransientRejections = 10
   /// How long an address conflict stays in a holder's status. It exceeds the usual interval between
   /// announcements, which provoke the next one.
-  static let conflictMemory = TimeSpan.seconds(60)
+  static let conflictReportDuration = TimeSpan.seconds(60)
   /// How long a stopping node keeps its peer connections for vipguard's release notice.
   static let noticeTime = TimeSpan.milliseconds(100)
   /// How long a service address takes no new connections before a planned release. This lets short
@@ -55,10 +55,10 @@ enum Limits {
   static let lifetimeOverrun = TimeSpan.milliseconds(1300)
 
   /// How long a probe waits for a connection. It allows one retransmission of the SYN.
-  static let probeConnection = TimeSpan.milliseconds(1200)
+  static let probeConnectTimeout = TimeSpan.milliseconds(1200)
 
   /// When a probe that vipguard has not answered ends without a result. Its check takes 2.4 s.
-  static let probeRound = TimeSpan.milliseconds(3500)
+  static let probeRoundTimeout = TimeSpan.milliseconds(3500)
 
   /// How many backends are tried before a load balancer in NAT mode counts as unreachable.
   static let probedBackends = 8

@@ -37,7 +37,7 @@ enum Limits {
 
   /// With more addresses than this (16 and the VIP), the gap between routine probes grows toward
   /// `probeSpacingAtRest` while none fails. It is half of that at `probeSlowdownMidpoint` more.
-  static let promptlyProbedAddresses = 17
+  static let maxAddressesAtFullProbeRate = 17
   static let probeSpacingAtRest = TimeSpan.seconds(1)
   static let probeSlowdownMidpoint: UInt64 = 8
 
@@ -55,11 +55,11 @@ enum Limits {
   static let pathConfirmation = TimeSpan.seconds(2)
 
   /// How often probe results are re-evaluated, and old ones dropped, while some probe fails.
-  static let pathJudgment = TimeSpan.milliseconds(250)
+  static let pathEvaluationInterval = TimeSpan.milliseconds(250)
 
   /// How long a node that gave up an address after failed probes may not take it back. The time
   /// doubles with each repeat, so an address that fails on every node moves ever less often.
   static let pathBackoff = TimeSpan.seconds(30)...TimeSpan.seconds(960)
   /// The most paths per address that are remembered as having worked.
-  static let workedPaths = 256
+  static let maxRememberedWorkingPaths = 256
 }

@@ -11,7 +11,7 @@ extension GuardReconciler {
     if !scans.isInPass {
       // A scan that began before the flows were restored would erase the standbys' copies.
       let holders = channels.all.filter { $0.lease?.isForwarding == true }
-      for channel in holders { channel.lease?.isInScan = true }
+      for channel in holders { channel.lease?.isCoveredByFlowScan = true }
       scans.beginPass(at: start, repeats: !holders.isEmpty)
     }
     var isScanned = true
@@ -29,7 +29,7 @@ extension GuardReconciler {
     } catch {
       failure = error.description
     }
-    for channel in channels.all where channel.lease?.isInScan == true {
+    for channel in channels.all where channel.lease?.isCoveredByFlowScan == true {
       if let result = results[channel.addresses[0]] {
         pendingScans.append(PendingScan(channel: channel, result: result))
         continue
@@ -47,11 +47,11 @@ extension GuardReconciler {
     defer { if pendingScans.isEmpty { pendingScans = [] } }
     while var pending = pendingScans.popFirst() {
       let (channel, scan) = (pending.channel, pending.result)
-      guard let lease = channel.lease, lease.isInScan else { continue }
+      guard let lease = channel.lease, lease.isCoveredByFlowScan else { continue }
       if pending.nextChunk == 0 { report(scan, on: channel) }
       let chunk = FlowChunk(pending.nextChunk, of: scan.overrides, copy: scans.beganAt.nanoseconds)
-      lease.emptyCopies = chunk.flows.isEmpty ? lease.emptyCopies + 1 : 0
-      if lease.emptyCopies <= Limits.emptyCopyRepeats {
+      lease.emptyFlowCopyCount = chunk.flows.isEmpty ? lease.emptyFlowCopyCount + 1 : 0
+      if lease.emptyFlowCopyCount <= Limits.emptyCopyRepeats {
         let bytes = chunk.bytes
         send(.flows(bytes), on: channel)
         store(chunk, encoded: bytes, of: channel)

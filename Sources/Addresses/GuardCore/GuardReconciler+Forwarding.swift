@@ -8,7 +8,9 @@ extension GuardReconciler {
   func awaitForwarding(of channel: GuardChannel, installed: [PortForwardingRule]) {
     guard let lease = channel.lease else { return }
     (lease.forwarding, lease.awaitsForwarding) = (installed, !channel.forwarding.isEmpty)
-    (lease.isInScan, lease.unrestored, lease.restoreDeadline) = (false, [], .distantFuture)
+    (lease.isCoveredByFlowScan, lease.unrestored, lease.restoreDeadline) = (
+      false, [], .distantFuture
+    )
     guard lease.awaitsForwarding else { return }
     lease.unrestored = flowCopies.chunks(of: channel.addresses[0], at: kernel.now())[...]
   }

@@ -100,9 +100,9 @@ enum Limits {
   /// Scans take at most a tenth of the time. A large table is scanned less often.
   static let scanTimeDivisor: UInt64 = 10
   /// How far ahead of `scanTimeDivisor`'s schedule a rule change may start a scan.
-  static let scanCredit = TimeSpan.seconds(5)
+  static let maxScanAdvance = TimeSpan.seconds(5)
   /// The most time charged for one scan step. A longer step was preempted or frozen.
-  static let scanStepCost = TimeSpan.milliseconds(50)
+  static let maxChargedScanStep = TimeSpan.milliseconds(50)
   /// The pause between steps, in which kvnode can run even on a single core.
   static let scanStepPause = TimeSpan.milliseconds(1)
   /// The longest pause between scans, so that a standby's copy is replaced well before it expires.
@@ -121,11 +121,11 @@ enum Limits {
 
   /// How long another host must have answered for an address before its former holder removes the
   /// fence. Neighbor entries that missed every announcement have failed by then.
-  static let formerHold = TimeSpan.seconds(120)
+  static let formerHolderFenceDuration = TimeSpan.seconds(120)
 
-  /// The longest gap in the other host's announcements that does not restart `formerHold`. A holder
-  /// of 256 addresses announces each every 77 s.
-  static let claimGap = TimeSpan.seconds(100)
+  /// The longest gap in the other host's announcements that does not restart
+  /// `formerHolderFenceDuration`. A holder of 256 addresses announces each every 77 s.
+  static let maxForeignAnnouncementGap = TimeSpan.seconds(100)
 
   /// The requests of one check of a path, and the wait after each.
   static let pathAttempts = 4
@@ -135,9 +135,9 @@ enum Limits {
   static let pathBroadcasts = RepairBudget(repairs: 1, per: .milliseconds(500))
 
   /// How many other hosts one check tries, and how many such hosts' replies are listened for.
-  static let pathWitnesses = 4
+  static let maxReferenceNeighbors = 4
   static let watchedNeighbors = 32
 
   /// How long a gateway's reply counts for later checks. Routers limit the rate of ARP.
-  static let gatewayMemory = TimeSpan.milliseconds(1500)
+  static let gatewayReplyValidity = TimeSpan.milliseconds(1500)
 }

@@ -50,7 +50,7 @@ extension GuardRequest {
     case .probe: .probe
     case .detect: .detect
     case .close: .close
-    case .forward(let rules): rules.arePlain ? .forward : .forwardList
+    case .forward(let rules): rules.fitShortEncoding ? .forward : .forwardList
     case .flows: .flows
     case .update: .update
     case .claim: .claim

@@ -37,7 +37,7 @@ package enum Limits {
   /// in one packet.
   static let targets = 65
   /// The most targets of a load balancer in the short encoding.
-  static let plainTargets = 64
+  static let maxShortEncodingTargets = 64
   /// The first byte of a `PinRecord`.
   static let pinRecordVersion: UInt8 = 1
   /// The first byte of a `FlowChunk`.

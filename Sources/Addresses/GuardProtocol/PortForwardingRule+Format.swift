@@ -3,11 +3,11 @@ internal import NetworkTypes
 
 extension [PortForwardingRule] {
   /// Whether the rules fit the short wire encoding, the only one that vipguard 0.4.0 accepts.
-  package var arePlain: Bool {
+  package var fitShortEncoding: Bool {
     count <= 1
       && allSatisfy {
         !$0.isDirect && !$0.hasClientAffinity && $0.source == nil && !$0.resetsConnections
-          && $0.evicted.isEmpty && $0.targets.count <= Limits.plainTargets
+          && $0.evicted.isEmpty && $0.targets.count <= Limits.maxShortEncodingTargets
       }
   }
 
@@ -55,7 +55,7 @@ extension PortForwardingRule {
     writer.write(sized: buckets)
   }
 
-  init(plainFrom reader: inout ByteReader, targetLimit: Int = Limits.plainTargets)
+  init(plainFrom reader: inout ByteReader, targetLimit: Int = Limits.maxShortEncodingTargets)
     throws(BinaryDecodingError)
   {
     let (listener, seed) = (try ListenerPort(from: &reader), try reader.readUInt32())

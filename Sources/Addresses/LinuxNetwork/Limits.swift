@@ -3,7 +3,7 @@ import Determinism
 enum Limits {
   /// Maximum bytes read from a file in /proc or /run. The largest, /proc/net/netlink, has about 90
   /// bytes per socket.
-  static let hostFile = 8 << 20
+  static let maxHostFileBytes = 8 << 20
   /// The bytes reserved for a netlink request, so that most need a single allocation.
   static let typicalMessage = 256
   /// The size at which an nf_tables batch is committed and another begun. A batch must fit in the

@@ -3,15 +3,15 @@ package import Determinism
 package enum Limits {
   /// How often systemd is queried at rest. Each query costs a process, and the next result must
   /// arrive within `HostCondition.validity`.
-  static let idleQuery = TimeSpan.milliseconds(1750)
+  static let idleSystemdQueryInterval = TimeSpan.milliseconds(1750)
   /// The shortest and longest interval between queries while a unit changes state. The interval
   /// grows with the wait, so that a quick change is seen quickly and a slow one costs little.
-  static let busyQuery = TimeSpan.milliseconds(20)...TimeSpan.milliseconds(400)
+  static let busySystemdQueryInterval = TimeSpan.milliseconds(20)...TimeSpan.milliseconds(400)
   /// How often cgroups are read at rest. This is the time to notice a crash.
-  static let idleStep = TimeSpan.milliseconds(250)
+  static let idleCgroupPollInterval = TimeSpan.milliseconds(250)
   /// How often cgroups are read during a stop. A process that systemd spawns after the stop
   /// timeout runs for this long.
-  static let stopStep = TimeSpan.milliseconds(10)
+  static let stoppingCgroupPollInterval = TimeSpan.milliseconds(10)
   /// Processes are killed this long before the stop timeout, so that they have exited by then.
   package static let killAllowance = TimeSpan.milliseconds(500)
   /// From this long before the stop timeout, new processes are killed too. Until then,

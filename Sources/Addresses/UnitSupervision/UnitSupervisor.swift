@@ -157,7 +157,7 @@ package struct UnitSupervisor: Sendable {
     }
     expireLease(at: now)
     retryPinnedUnit(on: &host, at: now)
-    nextStep = min(now + Limits.idleStep, lease?.until ?? .distantFuture)
+    nextStep = min(now + Limits.idleCgroupPollInterval, lease?.until ?? .distantFuture)
     if case .running(let run) = phase { watch(run, on: host, at: now) }
     let remnants = isRunning ? [] : remnants(on: host)
     if case .stopped = phase, !remnants.isEmpty {
@@ -260,7 +260,7 @@ package struct UnitSupervisor: Sendable {
       replies.append(.refused(waiting.term, .unavailable(describe(stop, remnants, at: now))))
     }
     phase = .stopping(stop)
-    nextStep = min(nextStep, now + Limits.stopStep)
+    nextStep = min(nextStep, now + Limits.stoppingCgroupPollInterval)
   }
 
   private mutating func submitRequest(to host: inout some UnitHost, at now: Instant) {
@@ -284,8 +284,8 @@ package struct UnitSupervisor: Sendable {
     // Retry a failed systemd query early, before the last snapshot becomes too old to trust.
     let isRetry = observedAt < requestedAt || snapshot?.needsReload == true
     let interval =
-      busySince.map { Self.clamp(requestedAt.since($0) / 4, to: Limits.busyQuery) }
-      ?? (isRetry ? Limits.busyQuery.upperBound : Limits.idleQuery)
+      busySince.map { Self.clamp(requestedAt.since($0) / 4, to: Limits.busySystemdQueryInterval) }
+      ?? (isRetry ? Limits.busySystemdQueryInterval.upperBound : Limits.idleSystemdQueryInterval)
     guard !isRequestCurrent || now >= requestedAt + interval else {
       nextStep = min(nextStep, requestedAt + interval)
       return

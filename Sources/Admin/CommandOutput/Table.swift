@@ -49,7 +49,7 @@ package struct Table {
     guard let width else { return aligned }
     var table = self
     var below = rows.map { _ in [String]() }
-    while table.minWidth > width, let column = table.widestInnerText {
+    while table.minWidth > width, let column = table.widestInnerTextColumn {
       let cells = table.remove(column)
       for row in cells.indices.dropFirst() where !cells[row].isEmpty {
         below[row].append("  \(cells[0]): \(cells[row])")
@@ -90,7 +90,7 @@ package struct Table {
   /// The table's minimum width, reached by wrapping its last column.
   private var minWidth: Int { lastColumnOffset + min(widths.last ?? 0, Self.narrow) }
 
-  private var widestInnerText: Int? {
+  private var widestInnerTextColumn: Int? {
     let widths = widths
     return alignments.indices.dropFirst().dropLast()
       .filter { alignments[$0] == .left && widths[$0] > Self.narrow }

@@ -78,7 +78,7 @@ package struct RecoveryPlan: Equatable {
   /// lost voters formed a majority in any of `configurations`, because they could then commit
   /// entries on their own. In a joint configuration only the incoming voters count, because they
   /// commit the next configuration without the outgoing ones.
-  package var mayLoseMore: Bool {
+  package var mayLoseAcknowledgedWrites: Bool {
     configurations.contains { membership in
       let lost = membership.voters.filter { id in
         !copies.contains { copy in membership.members[id].map(copy.hasCompleteLog) ?? false }

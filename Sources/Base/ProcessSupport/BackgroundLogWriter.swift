@@ -52,9 +52,10 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
     precondition(code == 0, "pthread_create for the lines of \(program): errno \(code)")
   }
 
-  /// Whether a write to the output has made no progress for `Limits.blockedWrite`.
+  /// Whether a write to the output has made no progress for `Limits.blockedWriteThreshold`.
   package var isBlocked: Bool {
-    queue.withLock(\.writingSince).map { $0.duration(to: .now) >= Limits.blockedWrite } ?? false
+    queue.withLock(\.writingSince).map { $0.duration(to: .now) >= Limits.blockedWriteThreshold }
+      ?? false
   }
 
   /// Queues one line, with or without its final line feed. Never waits.
@@ -64,7 +65,7 @@ package final class BackgroundLogWriter: TextOutputStream, Sendable {
   /// drain.
   package func finish(_ last: String = "") {
     if !last.isEmpty { add(last, ignoringLimit: true) }
-    for _ in 0..<Limits.timeoutInMilliseconds {
+    for _ in 0..<Limits.exitFlushTimeoutMilliseconds {
       if queue.withLock({ $0.isEmpty && $0.writingSince == nil }) { return }
       usleep(1000)
     }

@@ -7,7 +7,7 @@ enum Limits {
   static let chunkBytes = 4096
   /// How long an exiting process waits for its queued log output to be consumed. Even a slow
   /// consumer needs only milliseconds, and a stalled one must not delay a restart.
-  static let timeoutInMilliseconds = 1000
+  static let exitFlushTimeoutMilliseconds = 1000
   /// How long one write may take before the output counts as blocked.
-  static let blockedWrite = Duration.seconds(3)
+  static let blockedWriteThreshold = Duration.seconds(3)
 }

@@ -9,7 +9,7 @@ enum Limits {
   /// (`EntryFormat.payloadLimit`). The server enforces its own lower limits.
   static let inputBytes = 16 << 20
   /// Maximum number of service addresses in each section of `kvctl status`, to fit one screen.
-  static let statusAddresses = 5
+  static let maxAddressesInStatus = 5
   /// The default limit of `balancer drain --wait`, because idle connections may never close.
   static let drainWait = Duration.seconds(300)
   /// How often `balancer rm` starts again after a concurrent change to the address.

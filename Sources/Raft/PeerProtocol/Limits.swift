@@ -39,7 +39,7 @@ package enum Limits {
   /// The maximum number of client TCP connections tracked per address. It is four times a node's
   /// default connection limit and takes about 1.5 MiB. Clients beyond this limit detect a failover
   /// only through their own timeouts.
-  package static let flowsKept = 16 * flows
+  package static let maxTrackedFlows = 16 * flows
 
   /// Maximum total size and number of call frames (forwarded requests, status requests and their
   /// replies) queued in an `Outbox`. The size fits the largest frame, and the number is several

@@ -19,9 +19,9 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   /// The first level at which the HTTP API rejects a duration without a unit.
   package static let durationUnits = FeatureLevel(7)
   /// The first level at which an empty prefix or range bound in a destructive request needs `all`.
-  package static let explicitAll = FeatureLevel(7)
+  package static let explicitAllKeysFlag = FeatureLevel(7)
   /// The first level at which an address's fencing token comes from the time, not the log index.
-  package static let timedTokens = FeatureLevel(7)
+  package static let timeBasedFencingTokens = FeatureLevel(7)
 
   @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }
   public var description: String { "level \(number)" }

@@ -11,9 +11,9 @@ package struct Limits: Hashable, Sendable {
   package var calls = 16_384
   /// For how many process runs of one peer a leader remembers the last forwarded write. A frame
   /// cannot outlive its connection, so only the latest two runs can matter.
-  static let forwardingRuns = 4
+  static let trackedProcessRunsPerPeer = 4
   /// How many ended forwarding attempts may stay in memory, so that they are removed in batches.
-  static let closedAttempts = 64
+  static let maxRetainedEndedAttempts = 64
   /// Maximum large reads queued for the background thread. Each pins a view of the store in memory.
   /// At a few milliseconds per read, a full queue drains before the requests time out.
   package var scans = 256
@@ -22,8 +22,8 @@ package struct Limits: Hashable, Sendable {
   /// The bytes of small writes that a leader accepts each time that it reaches its memory limit.
   package var memoryReserve = 0
   /// The largest write that may use `memoryReserve`, and the overhead charged for each write.
-  static let reserveWriteBytes = 16 << 10
-  static let reserveOverheadBytes = 256
+  static let maxReservedWriteBytes = 16 << 10
+  static let perWriteOverheadBytes = 256
   /// Percentages of the memory limit. At `highMemoryPercent`, a leader starts to count each user's
   /// writes. At `heavyUserPercent`, it rejects a user who makes three quarters of them. At
   /// `shortagePercent`, it compacts history early, down to `relievedPercent`. A full node accepts
@@ -39,7 +39,7 @@ package struct Limits: Hashable, Sendable {
   static let shortagePause = TimeSpan.milliseconds(500)
   /// How many unapplied entries a leader without memory or disk space searches for an earlier
   /// attempt of a rejected write (0.2 ms). With more entries, it reports the outcome as unknown.
-  static let searchedEntries = 1024
+  static let maxEntriesSearchedForRetry = 1024
   /// Maximum work spent applying entries per event-loop iteration, in `EntryApplyBudget` units
   /// (about 10 ms).
   package var workPerStep = 5000
@@ -111,7 +111,7 @@ package struct Limits: Hashable, Sendable {
   /// How long an alert about another recovery epoch stays active. Spans several monitoring scrapes.
   static let epochAlert = TimeSpan.seconds(60)
   /// Followers that commit within this time are clearly faster than a stalled leader.
-  static let promptCommit = TimeSpan.seconds(1)
+  static let fastCommitThreshold = TimeSpan.seconds(1)
   /// How long a stopping node waits for the others to commit without it. At two seconds per sync,
   /// a follower needs eight to finish a sync, save a term and store an entry.
   static let succession = TimeSpan.seconds(10)
@@ -121,7 +121,7 @@ package struct Limits: Hashable, Sendable {
   static let healthRound = TimeSpan.seconds(1)
   static let diskProbeRounds = 2
   /// How long the status mentions rewritten files: long enough for an alert to fire and be read.
-  static let fileLossReport = TimeSpan.seconds(3600)
+  static let fileLossWarningDuration = TimeSpan.seconds(3600)
   /// How long the log must be idle before its end is recorded on disk. A later batch proves that
   /// the earlier ones were synced, so a node that writes more often needs no such record.
   static let idleLog = TimeSpan.seconds(1)
@@ -152,7 +152,7 @@ package struct Limits: Hashable, Sendable {
   static let probation = TimeSpan.seconds(30)
   static let longestProbation = TimeSpan.seconds(3600)
   /// The handovers that a slow leader attempts before it resigns instead.
-  static let plannedHandovers: UInt64 = 2
+  static let handoverAttemptsBeforeResigning: UInt64 = 2
   /// The maximum timeout that a call may specify.
   package var timeoutMilliseconds: UInt32 = 120_000
 

@@ -106,7 +106,7 @@ package struct Replica: Sendable {
     address.reconcile(mayClaim: shutdown.acceptsClients, &state)
     reconcileFitness()
     if case .leading? = reported, let successor = state.core.successorBeforeRemoval {
-      if requests.returnChangeBeforeTransfer(&state) {
+      if requests.rejectChangeAwaitingTransfer(&state) {
         state.core.transferBeforeRemovalFailed()
       } else {
         handover.begin(to: successor, &state)
@@ -595,7 +595,7 @@ package struct Replica: Sendable {
     if state.diskIsFull { return commit == log.last.index }
     guard fitness.isStalled(at: state.now) else { return true }
     return commit > log.durable
-      && (state.diskIsHung || state.core.commitLatency < Limits.promptCommit)
+      && (state.diskIsHung || state.core.commitLatency < Limits.fastCommitThreshold)
   }
 
   private mutating func report() {

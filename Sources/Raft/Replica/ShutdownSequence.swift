@@ -73,7 +73,7 @@ struct ShutdownSequence: Sendable {
       node.effects.drainsClients = true
       enter(.drainingClients, until: node.now + node.settings.drainTimeout)
     }
-    if case .resigned = stage, node.core.isLeader || hasAwaitedSuccessor(&node) {
+    if case .resigned = stage, node.core.isLeader || isSuccessorWaitOver(&node) {
       enter(.drainingClients, until: node.now)
     }
     guard case .drainingClients = stage, node.now >= stageDeadline else { return }
@@ -100,7 +100,7 @@ struct ShutdownSequence: Sendable {
     guard node.core.isLeader else {
       // A leader that only lost its quorum is still in its own term, and has no successor.
       let hasGivenWay = attempts > 0 || (hasLed && node.core.ballot.vote != node.settings.id)
-      return !hasGivenWay || hasAwaitedSuccessor(&node)
+      return !hasGivenWay || isSuccessorWaitOver(&node)
     }
     if handover.isActive {
       enter(.movingLeadership(attempts: max(1, attempts)), until: leadershipDeadline)
@@ -117,7 +117,7 @@ struct ShutdownSequence: Sendable {
     return false
   }
 
-  private mutating func hasAwaitedSuccessor(_ node: inout ReplicaState) -> Bool {
+  private mutating func isSuccessorWaitOver(_ node: inout ReplicaState) -> Bool {
     if succession == nil { succession = SuccessionMonitor(&node) }
     return node.now >= leadershipDeadline || succession?.reconcile(&node) == true
   }

@@ -150,6 +150,6 @@ package struct BackupPlanner: Sendable {
   package mutating func snapshotFailed(wasCostly: Bool) {
     guard let (startTime, closesGap) = pendingSnapshot else { return }
     (pendingSnapshot, hasGap) = (nil, hasGap || closesGap)
-    retry = (startTime, wasCostly ? Limits.retrySeconds : Limits.auditSeconds)
+    retry = (startTime, wasCostly ? Limits.retrySeconds : Limits.verificationIntervalSeconds)
   }
 }

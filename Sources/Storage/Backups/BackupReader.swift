@@ -271,14 +271,14 @@ package struct BackupReader<Files: FileSystem> {
       let (isPastEnd, damaged) = try replay(&state, until: end)
       guard !isPastEnd else { return state }
       let next = snapshots.map(\.head.logTime).first { $0 > end }
-      try explainEnd(of: &state, before: end, damaged: damaged, nextSnapshot: next)
+      try recordWhyReplayStopped(of: &state, before: end, damaged: damaged, nextSnapshot: next)
       return state
     }
     throw .damaged(file: best.name)
   }
 
   /// Records why the replay stopped before `end`, or throws if later files depend on what is lost.
-  private func explainEnd(
+  private func recordWhyReplayStopped(
     of state: inout RestoredState, before end: LogTime, damaged: BackupFile?, nextSnapshot: LogTime?
   ) throws(RestoreError) {
     let (cluster, index) = (state.base.cluster, state.position.index)

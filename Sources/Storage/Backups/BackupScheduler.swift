@@ -88,7 +88,7 @@ package struct BackupScheduler {
   /// if the clock was rolled back with the disks.
   private var historyStart: UInt64 = 0
   private var latestSecond: (own: UInt64, any: UInt64) = (0, 0)
-  private var unwrittenMarker: BackupFile?
+  private var pendingRollbackMarker: BackupFile?
   private var rollback: Revision?
   /// The `rollback` value of the last `Effect.compared`, or `.none` before the first.
   private var reportedComparison: Revision??
@@ -127,7 +127,7 @@ package struct BackupScheduler {
     if logJobSeconds ?? 0 >= Limits.hungSeconds {
       return "the backup directory (backup.to) does not respond; check its file system"
     }
-    if batches.count >= Limits.waitingLogs {
+    if batches.count >= Limits.maxQueuedBatches {
       return "the backup disk (backup.to) is too slow for the write rate"
     }
     return blocker ?? chainFailure ?? heartbeatFailure ?? directoryFailure
@@ -205,7 +205,7 @@ package struct BackupScheduler {
     defer { (entries, hashes, bytes) = ([], [], 0) }
     guard let state, !isStopping else { return }
     defer { (lastState, secondsUntilBatch) = (state.end, logSeconds) }
-    guard isLast || batches.count < Limits.waitingLogs else { return }
+    guard isLast || batches.count < Limits.maxQueuedBatches else { return }
     batches.append(
       Batch(
         start: lastState, entries: entries, hashes: hashes, bytes: bytes, state: state,
@@ -246,7 +246,7 @@ package struct BackupScheduler {
       return .compareHeartbeat(after: heartbeat.after, heartbeat.time)
     case .compareLog:
       compareLog(with: batch)
-      return unwrittenMarker.map { .markRollback($0) }
+      return pendingRollbackMarker.map { .markRollback($0) }
     case .makeRoom:
       // Delete nothing until the files have been compared with the node's log: they may hold writes
       // that a rollback lost.
@@ -262,7 +262,7 @@ package struct BackupScheduler {
       return missing.isEmpty ? nil : .writeLog(missing, end, createdAt: max(now, historyStart))
     case .probe:
       let since = audit.at.map { max(now, $0) - min(now, $0) } ?? .max
-      audit.hasRun = isLast || since >= Limits.auditSeconds
+      audit.hasRun = isLast || since >= Limits.verificationIntervalSeconds
       guard audit.hasRun else { return nil }
       audit.at = now
       return chain.map { .probe($0) }
@@ -293,10 +293,10 @@ package struct BackupScheduler {
     let isRolledBack = plan?.compare(
       with: batch.entries, hashes: batch.hashes, from: batch.start, to: end,
       isCurrent: batch.confirmed != nil)
-    let wasPassed = old.map { old in
+    let contradictsRecentTerm = old.map { old in
       termStarts.contains { old.contradicts($0.position, at: $0.time) }
     }
-    guard isRolledBack == true || wasPassed == true else { return }
+    guard isRolledBack == true || contradictsRecentTerm == true else { return }
     historyStart = max(batch.state.now, latestSecond.any + 1)
     // Compute a revision above all that the rollback lost. It derives from the last backup's time,
     // not the clock, so a node that returns after the operator raised the revision does not request
@@ -307,7 +307,7 @@ package struct BackupScheduler {
       at: UInt32(clamping: latestSecond.own + 1),
       after: revision < timeBased ? Revision(0) : revision)
     rollback = max(bound, rollback ?? bound)
-    unwrittenMarker = BackupFile(
+    pendingRollbackMarker = BackupFile(
       kind: .rollback, createdAt: historyStart, cluster: end.cluster, node: node,
       entries: 1...bound.number)
     plan = BackupPlanner([], snapshotInterval: snapshotInterval) { _ in nil }
@@ -344,7 +344,7 @@ package struct BackupScheduler {
     case .compareHeartbeat, .probe: break
     case .open: skipBatch(because: cause)
     case .markRollback:
-      if cause == nil { unwrittenMarker = nil }
+      if cause == nil { pendingRollbackMarker = nil }
       skipBatch(because: cause)
     case .makeRoom:
       room = if case .crowded(let left) = outcome { left } else { .max }

@@ -22,7 +22,7 @@ package struct BackupVerifier<Files: FileSystem> {
   /// if one is missing, truncated or replaced. The first and last files are checked on every call.
   package mutating func probe(_ chain: [BackupFile]) throws(VerificationError) {
     guard let first = chain.first, let last = chain.last else { return }
-    let batch = (0..<min(chain.count, Limits.probedFiles)).map { _ in next(of: chain) }
+    let batch = (0..<min(chain.count, Limits.filesPerVerification)).map { _ in next(of: chain) }
     for file in [first, last] + batch {
       do throws(LogError) {
         _ = try Self.open(file, in: files)
@@ -37,8 +37,8 @@ package struct BackupVerifier<Files: FileSystem> {
   package mutating func scrub(_ chain: [BackupFile], throttle: (Int) -> Void)
     throws(VerificationError)
   {
-    byteBudget = min(byteBudget + Limits.scrubbedBytes, Limits.scrubbedBytes)
-    for _ in 0..<min(chain.count, Limits.probedFiles) where byteBudget > 0 {
+    byteBudget = min(byteBudget + Limits.bytesPerVerification, Limits.bytesPerVerification)
+    for _ in 0..<min(chain.count, Limits.filesPerVerification) where byteBudget > 0 {
       let file = next(of: chain)
       do throws(LogError) {
         var reader = try Self.open(file, in: files)

@@ -10,7 +10,7 @@ package enum Limits {
   package static let logBytes = 8 << 20
   /// The maximum number of batches of log entries that may wait for a slow backup disk, about 128
   /// MiB in total. Further batches are dropped.
-  package static let waitingLogs = 16
+  package static let maxQueuedBatches = 16
   /// How many seconds a job of the log queue may take before the directory counts as hung.
   static let hungSeconds = 20
   /// The inodes that backups leave free on the data's disk: far more than a node has files.
@@ -20,13 +20,13 @@ package enum Limits {
   /// The minimum interval in seconds between backup verifications. Shorter than `logSeconds`, so
   /// that each periodic backup triggers a verification, while a burst of backups does not trigger
   /// one per file.
-  package static let auditSeconds: UInt64 = 5
+  package static let verificationIntervalSeconds: UInt64 = 5
   /// The maximum number of backup files checked per verification pass. Reading their headers takes
   /// about 20 ms, and a busy day's files are covered in 90 seconds.
-  static let probedFiles = 1000
+  static let filesPerVerification = 1000
   /// The average number of backup bytes read and checksummed per verification pass, which adds up
   /// to 70 GB a day.
-  static let scrubbedBytes = 8 << 20
+  static let bytesPerVerification = 8 << 20
   /// If a node cannot confirm with a quorum that its state is current for this many seconds, it
   /// reports its backups as failing. An ordinary election is far too short to trigger this.
   package static let unconfirmedSeconds = 30

@@ -44,12 +44,12 @@ enum Limits {
   /// each version that the entry adds, so the backlog drains under any load. The number is low
   /// because freeing a version takes 1 to 2 µs. For example, freeing 14 versions per entry at
   /// 15,000 entries/s would use a third of a two-CPU machine.
-  static let collectedPerEntry = 2
+  static let versionsFreedPerEntry = 2
   /// The number of extra compacted key versions that a log entry frees for each millisecond since
   /// the previous entry, so that garbage collection also progresses under light load.
-  static let collectedPerMillisecond: UInt64 = 20
+  static let versionsFreedPerMillisecond: UInt64 = 20
   /// The upper limit on the extra key versions that one log entry frees under
-  /// `collectedPerMillisecond`. Freeing this many takes 1 to 2 ms.
+  /// `versionsFreedPerMillisecond`. Freeing this many takes 1 to 2 ms.
   static let collectionBatch: UInt64 = 1000
   /// The maximum number of open client sessions. All are checked for expiry once a second.
   static let sessions = 10_000
@@ -60,7 +60,7 @@ enum Limits {
   static let responseBytes = 4096
   /// The maximum number of compacted key versions freed in one garbage collection pass while there
   /// are no client writes. A pass takes about 5 ms.
-  static let collectedWhenIdle = 4000
+  static let versionsFreedWhenIdle = 4000
   /// The allowed range of session TTLs in milliseconds: one second to one day.
   static let sessionLifetime: ClosedRange<UInt64> = 1000...86_400_000
   /// The maximum number of leases per user, or per cluster below feature level 4. Each takes about
@@ -128,14 +128,14 @@ enum Limits {
   /// A watch that lags by at most this many changes is served from the revision index. For so few
   /// changes, scanning the index is faster than searching the B+trees, whatever key range is
   /// watched.
-  static let changesWithoutTrees = 32
+  static let maxChangesForIndexScan = 32
   /// The maximum number of puts and deletes per transaction, enforced by the command decoder.
   static let writesPerTransaction: UInt16 = 1024
   /// The maximum number of key versions and tombstones that one transaction can create.
   static let recordsPerTransaction = Int(writesPerTransaction) + tombstoneLimit
   /// The maximum number of compacted records removed from the revision index per call to
   /// `Store.freeDropped`.
-  static let trimmedWhenIdle = 500
+  static let indexRecordsTrimmedWhenIdle = 500
   /// These constants convert a command's work into `EntryApplyBudget` items, each worth about 2 µs.
   /// They give the number of key comparisons, key copies, old versions traversed and bytes
   /// processed that count as one item.
@@ -156,15 +156,15 @@ enum Limits {
   static let versionOverheadBytes = 80
   /// The maximum key versions that `Store.compaction(freeing:through:)` visits, in about 10 ms.
   /// Freeing as many takes a few seconds.
-  static let historySearch = 200_000
+  static let compactionSearchVersions = 200_000
   /// The exclusive limit for time-based fencing tokens, in microseconds since 1970 (the year 2255).
   /// It leaves 2^40 further tokens below 2^53, the limit of JavaScript's integers.
-  static let timedToken: UInt64 = 1 << 53 - 1 << 40
+  static let timedTokenLimit: UInt64 = 1 << 53 - 1 << 40
   /// The size of each snapshot chunk except the last. A busy link transfers one in about 2 ms.
   static let chunkBytes = 256 << 10
   /// When a snapshot record spans two chunks, the decoder first copies this many bytes of the
   /// second chunk to complete it. Most records are shorter.
-  static let firstChunk = 4 << 10
+  static let splitRecordPrefixBytes = 4 << 10
   /// The maximum number of bytes per record that the snapshot encoder prefetches into the CPU
   /// cache. The hardware prefetcher handles the rest of a longer record.
   static let prefetchBytes = 1024

@@ -143,7 +143,7 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
   /// Caches the directory's small files for `restore`. A file that disappears by itself was
   /// probably deleted on purpose, and is forgotten. That takes two checks, because the first may
   /// run while the whole directory is being deleted.
-  package func rememberOtherFiles() {
+  package func cacheSmallFiles() {
     var known = owned.withLock { $0.smallFiles }.filter { $0.value.checksMissed == 0 }
     for path in known.keys { known[path]?.checksMissed += 1 }
     for (path, status) in ["", "/tls", "/claims"].flatMap({ Self.smallFiles(in: root + $0) }) {
@@ -166,11 +166,11 @@ package final class DataDirectoryKeeper: DirectoryKeeper {
     guard let stream = opendir(directory) else { return [] }
     defer { closedir(stream) }
     var found: [(String, stat)] = []
-    while found.count < Limits.rememberedFiles, let entry = readdir(stream) {
+    while found.count < Limits.maxCachedFiles, let entry = readdir(stream) {
       let name = PosixFileSystem.name(of: entry)
-      guard [DT_REG, DT_UNKNOWN].contains(Int(entry.pointee.d_type)), isOtherFile(name),
+      guard [DT_REG, DT_UNKNOWN].contains(Int(entry.pointee.d_type)), isCacheableFile(name),
         let status = status(directory + "/" + name), status.st_mode & S_IFMT == S_IFREG,
-        status.st_size <= Limits.rememberedBytes
+        status.st_size <= Limits.maxCachedFileBytes
       else { continue }
       found.append((directory + "/" + name, status))
     }

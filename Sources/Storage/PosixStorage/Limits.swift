@@ -19,7 +19,7 @@ enum Limits {
 
   /// The node warns below this many free inodes. It needs only about five at a time; the rest gives
   /// an operator time to react.
-  static let fewInodes = 100
+  static let freeInodeWarningThreshold = 100
   /// Free bytes that suffice for any single write or allocation: four log segments.
   static let ampleSpace = 256 << 20
 
@@ -32,12 +32,12 @@ enum Limits {
   /// The maximum number of small files per directory that `DataDirectoryKeeper` caches, and the
   /// size limit of each: enough for keys, certificates, configuration and hundreds of address
   /// claims.
-  static let rememberedFiles = 1024
-  static let rememberedBytes = 64 << 10
+  static let maxCachedFiles = 1024
+  static let maxCachedFileBytes = 64 << 10
 
   /// The maximum bytes read from a /proc file. Enough for 10,000 lines of /proc/locks at about 60
   /// bytes each.
-  static let processFile = 1 << 20
+  static let maxProcFileBytes = 1 << 20
 
   /// The file and memory alignment for O_DIRECT writes (open(2), NOTES), equal to the log's sector
   /// size. Disks with larger sectors fall back to buffered I/O.

@@ -166,7 +166,8 @@ public struct PosixFileSystem: FileSystem, Sendable {
 
   /// A status warning, to follow the node's name, if the file system is running out of inodes.
   package var inodeWarning: String? {
-    guard let free = VolumeUsage(of: root)?.freeInodes, free < Limits.fewInodes else { return nil }
+    guard let free = VolumeUsage(of: root)?.freeInodes, free < Limits.freeInodeWarningThreshold
+    else { return nil }
     return "has only \(free) free inodes on its data volume: \(SpaceShortage.inodes.remedy)"
   }
 

@@ -15,7 +15,7 @@ package enum ProcFileReader {
     }
     defer { try? file.close() }
     var bytes: [UInt8] = []
-    while bytes.count < Limits.processFile {
+    while bytes.count < Limits.maxProcFileBytes {
       let chunk = [UInt8](unsafeUninitializedCapacity: 32 << 10) { buffer, count in
         count = (try? file.read(into: UnsafeMutableRawBufferPointer(buffer))) ?? 0
       }

@@ -6,7 +6,7 @@ package protocol DirectoryKeeper: Sendable {
   func findLoss() throws(LogError) -> String?
   /// Caches the small files that are not the log's, for `restore`. Called only while nothing is
   /// lost.
-  func rememberOtherFiles()
+  func cacheSmallFiles()
   /// Creates whichever is missing of the directory, the lock and the remembered files.
   func restore() throws
 }
@@ -14,7 +14,7 @@ package protocol DirectoryKeeper: Sendable {
 extension DirectoryKeeper {
   /// Whether a file should be cached for `restore`. False for the log's files, partial files, and
   /// files that are valid for one process run only.
-  package static func isOtherFile(_ name: String) -> Bool {
+  package static func isCacheableFile(_ name: String) -> Bool {
     let own = [OnDiskFormat.lockFile, OnDiskFormat.shutdownFile, OnDiskFormat.foundingFile]
     return !(own + OnDiskFormat.nodeDataNames).contains(name) && !name.hasSuffix(".partial")
   }

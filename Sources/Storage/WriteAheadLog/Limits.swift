@@ -5,11 +5,11 @@ enum Limits {
   /// The uncompressed size at which a log record accepts no more entries. A corrupt sector
   /// invalidates its whole record, so 1 MiB limits that loss, as well as the time to decode a
   /// record. Larger records would be no more efficient.
-  static let recordTarget = 1 << 20
+  static let targetRecordBytes = 1 << 20
 
   /// The maximum uncompressed size of a record body in bytes: one entry with the largest allowed
   /// payload, plus the entry's header.
-  static let rawRecord = EntryFormat.payloadLimit + EntryFormat.headerSize
+  static let maxRawRecordBytes = EntryFormat.payloadLimit + EntryFormat.headerSize
 
   /// Record bodies smaller than this many bytes are not compressed. Records are padded to a full
   /// sector, which would cancel out the savings.
@@ -25,7 +25,7 @@ enum Limits {
   static let maxCompressionSkips = 32
 
   /// The bytes per read of a segment: few enough to be verified while they are in the CPU cache.
-  static let segmentRead = 256 << 10
+  static let segmentReadBytes = 256 << 10
 
   /// How often an inspection rereads a record that looks corrupt. On a running node, a record can
   /// go from absent to torn to synced.
@@ -40,7 +40,7 @@ enum Limits {
 
   /// The maximum unsynced bytes while writing a snapshot: 2 to 3 ms of disk time, so that a log
   /// sync queued after them is not delayed.
-  static let snapshotUnsynced = 1 << 20
+  static let maxUnsyncedSnapshotBytes = 1 << 20
 
   /// The maximum unsynced snapshot bytes during shutdown, when there is no competing I/O: about 100
   /// ms on a slow disk.
@@ -48,7 +48,7 @@ enum Limits {
 
   /// The maximum unsynced bytes of a snapshot that is being received. One sync of gigabytes at the
   /// end would make the disk look hung. Smaller steps would slow the transfer.
-  static let receivedSnapshotUnsynced = 16 << 20
+  static let maxUnsyncedReceivedSnapshotBytes = 16 << 20
 
   /// The bytes per write when creating the reserve file, which sets aside disk space for use when
   /// the disk is full. Larger writes are no faster.

@@ -34,7 +34,7 @@ package struct LogFileKeeper<Files: FileSystem> {
   package init(_ log: WriteAheadLog<Files>, directory: (any DirectoryKeeper)?) {
     (self.log, self.directory) = (log, directory)
     updateOpenFiles()
-    directory?.rememberOtherFiles()
+    directory?.cacheSmallFiles()
   }
 
   package var hasNewSegment: Bool { log.segments.last?.sequence != newestOpenSegment }
@@ -56,7 +56,7 @@ package struct LogFileKeeper<Files: FileSystem> {
   /// Looks for lost files. Other I/O errors are not treated as a loss.
   package mutating func check() throws(LogError) {
     try attempt { keeper in try keeper.findLosses() }
-    if loss == nil { directory?.rememberOtherFiles() }
+    if loss == nil { directory?.cacheSmallFiles() }
   }
 
   /// Records that a write met a missing file, which may have left it half done.
@@ -79,7 +79,7 @@ package struct LogFileKeeper<Files: FileSystem> {
       loss = loss ?? FileLoss(path: path)
     }
     for index in log.segments.indices where loss == nil {
-      log.segments[index].landmarks = log.segments[index].landmarks.suffix(1)
+      log.segments[index].syncedRecordSamples = log.segments[index].syncedRecordSamples.suffix(1)
     }
     if log.spares.forgetMissingFiles(), loss == nil { try removeObsoleteSegments() }
   }
@@ -89,7 +89,7 @@ package struct LogFileKeeper<Files: FileSystem> {
     // `kept` is nil for an existing file only if descriptors ran out. Assume that it is unchanged.
     let isSame = status != nil && status?.id == (kept?.status ?? status)?.id
     if path == OnDiskFormat.identityFile || path == OnDiskFormat.hardStateFile {
-      return status != nil ? try hasOwnContents(path) && isSame : false
+      return status != nil ? try hasExpectedContents(path) && isSame : false
     }
     if let snapshot = log.snapshots.first(where: { $0.path == path })?.descriptor, !isSame {
       // Not a loss if the node itself replaced the snapshot with a received copy, or quarantined
@@ -103,7 +103,7 @@ package struct LogFileKeeper<Files: FileSystem> {
       let condemned = SnapshotFileFormat.quarantinedPath(snapshot.position)
       if try files.statusIfExists(of: condemned) != nil { return true }
     }
-    let isIntact = status != nil ? try hasOwnContents(path) : false
+    let isIntact = status != nil ? try hasExpectedContents(path) : false
     let isTruncated = try kept.map { try $0.file.size() < $0.status.size } ?? !isSame
     guard isTruncated || isOlderCopy(path) || (isSame && !isIntact) else { return isSame }
     needsState = true
@@ -117,7 +117,7 @@ package struct LogFileKeeper<Files: FileSystem> {
     guard let segment = log.segments.first(where: { $0.path == path }),
       let file = openFiles[path]?.file
     else { return false }
-    return segment.landmarks.contains { record in
+    return segment.syncedRecordSamples.contains { record in
       [(RecordHeader.MagicNumber.head, record.offset), (.copy, record.copyOffset)].allSatisfy {
         magic, offset in
         guard let bytes = try? file.read(OnDiskFormat.recordHeaderSize, at: offset) else {
@@ -130,7 +130,7 @@ package struct LogFileKeeper<Files: FileSystem> {
 
   /// Whether the file still has the expected identity, hard state or segment header. Detects a file
   /// that was overwritten in place.
-  private func hasOwnContents(_ path: String) throws(LogError) -> Bool {
+  private func hasExpectedContents(_ path: String) throws(LogError) -> Bool {
     do throws(LogError) {
       if path == OnDiskFormat.identityFile {
         var notes: [LogRecoveryDiagnostic] = []

@@ -9,11 +9,15 @@ struct LogSegment {
   var highestIndex: LogIndex
   /// Up to three synced records, with which `LogFileKeeper` detects that an older copy replaced the
   /// file: the last one at its previous check, the first one since, and the newest.
-  var landmarks: [RecordHeader] = []
+  var syncedRecordSamples: [RecordHeader] = []
   var path: String { OnDiskFormat.segmentPath(sequence) }
 
   mutating func noteSynced(_ record: RecordHeader?) {
     guard let record else { return }
-    if landmarks.count < 3 { landmarks.append(record) } else { landmarks[2] = record }
+    if syncedRecordSamples.count < 3 {
+      syncedRecordSamples.append(record)
+    } else {
+      syncedRecordSamples[2] = record
+    }
   }
 }

@@ -75,7 +75,7 @@ struct RecordBatch {
     let raw = buffer.count - record.body + chunk.size
     return record.kind == chunk.kind && record.term == chunk.term
       && record.first + record.count == chunk.first
-      && raw <= Limits.recordTarget && end(record.head, raw) <= limit
+      && raw <= Limits.targetRecordBytes && end(record.head, raw) <= limit
   }
 
   /// Returns the segment offset at which a record ends. `head` is the offset of the record's header

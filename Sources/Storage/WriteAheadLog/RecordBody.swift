@@ -18,7 +18,7 @@ enum RecordBody {
     case .raw: raw = Array(stored)
     case .lz4:
       do {
-        raw = try LZ4.decompressBlock(stored, length: header.raw, limit: Limits.rawRecord)
+        raw = try LZ4.decompressBlock(stored, length: header.raw, limit: Limits.maxRawRecordBytes)
       } catch {
         throw .inconsistent("record body does not decompress: \(error)")
       }

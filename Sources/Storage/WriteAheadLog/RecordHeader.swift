@@ -136,7 +136,7 @@ struct RecordHeader: Equatable {
   }
 
   private var isWellFormed: Bool {
-    count >= 1 && raw <= Limits.rawRecord && raw >= count * RecordBody.minEntrySize
+    count >= 1 && raw <= Limits.maxRawRecordBytes && raw >= count * RecordBody.minEntrySize
       && (encoding == .raw ? stored == raw : stored > 0 && stored < raw)
       && first.number >= 1 && first.number <= UInt64.max - UInt64(count)
   }

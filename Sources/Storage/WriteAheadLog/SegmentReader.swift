@@ -20,7 +20,7 @@ struct SegmentReader<Files: FileSystem> {
   /// The bytes per read. It shrinks with the segment, so that the simulator's small segments also
   /// take several reads.
   private var chunkSize: Int {
-    min(Limits.segmentRead, OnDiskFormat.sectorBoundary(from: header.size / 8))
+    min(Limits.segmentReadBytes, OnDiskFormat.sectorBoundary(from: header.size / 8))
   }
 
   /// - Parameter start: the offset of the first byte that is needed.

@@ -128,7 +128,7 @@ struct SegmentScanner<Files: FileSystem> {
   private mutating func searchCopy(of head: Int) throws(LogError) -> RecordHeader? {
     let first = OnDiskFormat.copyOffset(head: head, stored: 0)
     let last = min(
-      header.size, OnDiskFormat.copyOffset(head: head, stored: Limits.rawRecord) + 1)
+      header.size, OnDiskFormat.copyOffset(head: head, stored: Limits.maxRawRecordBytes) + 1)
     for offset in stride(from: first, to: last, by: OnDiskFormat.sectorSize) {
       guard try copy(of: head, at: offset, isSearching: true) != nil else { continue }
       return try copy(of: head, at: offset)

@@ -24,7 +24,7 @@ struct SingleRecordEntries {
         entries[end].index == head.index + (end - start)
       {
         let extendedSize = size + EntryFormat.size(of: entries[end])
-        guard extendedSize <= Limits.recordTarget else { break }
+        guard extendedSize <= Limits.targetRecordBytes else { break }
         size = extendedSize
         end += 1
       }

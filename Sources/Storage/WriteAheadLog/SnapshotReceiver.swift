@@ -55,9 +55,9 @@ public struct SnapshotReceiver<Files: FileSystem> {
     } catch {
       throw LogError(error)
     }
-    let step = received / Limits.receivedSnapshotUnsynced
+    let step = received / Limits.maxUnsyncedReceivedSnapshotBytes
     received += newBytes.count
-    guard received / Limits.receivedSnapshotUnsynced > step else { return received }
+    guard received / Limits.maxUnsyncedReceivedSnapshotBytes > step else { return received }
     do {
       try file.endStep()
     } catch {

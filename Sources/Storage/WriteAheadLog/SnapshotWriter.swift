@@ -29,7 +29,7 @@ public struct SnapshotWriter<Files: FileSystem> {
     precondition(descriptor.position.index.number >= 1, "a snapshot of nothing")
     self.files = files
     self.descriptor = descriptor
-    maxUnsyncedBytes = isAlone ? Limits.snapshotUnsyncedAtShutdown : Limits.snapshotUnsynced
+    maxUnsyncedBytes = isAlone ? Limits.snapshotUnsyncedAtShutdown : Limits.maxUnsyncedSnapshotBytes
     path = name ?? SnapshotFileFormat.path(descriptor.position)
     directory = name == nil ? OnDiskFormat.snapshotDirectory : ""
     partial = path + ".partial"

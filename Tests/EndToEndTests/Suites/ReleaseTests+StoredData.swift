@@ -47,7 +47,7 @@ extension EndToEnd.ReleaseTests {
         try release.launch([3], in: cluster)
         let node = cluster.client(at: cluster.endpoint(3), deadline: .seconds(8))
         _ = try await eventually("the node says why it is not ready") {
-          let reply = try? cluster.http("GET /readyz", at: 3)
+          let reply = try? cluster.http("GET /readyz?verbose", at: 3)
           return reply?.status == 503 && reply?.text.contains("cluster upgrade") == true
             ? true : nil
         }

@@ -22,15 +22,15 @@ struct BoundedStepWorkTests {
     try harness.step(.snapshotTaken(descriptor))
     #expect(harness.node.log.base.index == LogIndex(end))
     var waiting = harness.node.log.unfreedCount
-    #expect(waiting >= count - Limits.freedEachStep)
+    #expect(waiting >= count - Limits.maxEntriesFreedPerStep)
     var steps = 0
     while waiting > 0 {
       try harness.step(.timePassed)
-      #expect(waiting - harness.node.log.unfreedCount <= Limits.freedEachStep)
+      #expect(waiting - harness.node.log.unfreedCount <= Limits.maxEntriesFreedPerStep)
       waiting = harness.node.log.unfreedCount
       steps += 1
     }
-    #expect(steps >= count / Limits.freedEachStep - 1)
+    #expect(steps >= count / Limits.maxEntriesFreedPerStep - 1)
   }
 
   @Test("the incrementally tracked log size matches a reference model")

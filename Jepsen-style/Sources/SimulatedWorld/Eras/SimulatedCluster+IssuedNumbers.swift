@@ -50,7 +50,7 @@ extension SimulatedCluster {
       let floor = era.numbers.floor.tokens[address]
     else { return }
     if token > floor { return reach(.tokenIssuedAfterDisaster) }
-    if initialLevel < .timedTokens { return exempt(.tokenIsLogIndex) }
+    if initialLevel < .timeBasedFencingTokens { return exempt(.tokenIsLogIndex) }
     if statistics.faults[.wallJump] > 0 { return exempt(.tokenUnderWrongClock) }
     throw SimulationViolation(
       "issued twice: \(address) gets the token \(token), and an earlier era has reached \(floor)")

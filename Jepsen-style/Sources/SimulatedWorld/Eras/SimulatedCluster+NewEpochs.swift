@@ -174,7 +174,8 @@ extension SimulatedCluster {
 
   /// Checks a plan that tells the operator that no acknowledged write is lost.
   private func checkKeepsCommittedEntries(_ plan: RecoveryPlan) throws(SimulationViolation) {
-    guard !plan.mayLoseMore, plan.firstLost == nil, let last = oracle.committedPositions.last
+    guard !plan.mayLoseAcknowledgedWrites, plan.firstLost == nil,
+      let last = oracle.committedPositions.last
     else { return }
     guard plan.kept < last || plan.kept.index < last.index else {
       return reach(.recoveredWithoutLoss)

@@ -6,7 +6,7 @@ package enum StatusPhrase {
   package static let corruptLog = "has a corrupt log"
   package static let copy = "is a restored copy, and has disabled:"
   /// The message of a restored copy that has nothing to disable. It is not reported as a problem.
-  package static let idleCopy = "\(copy) nothing so far"
+  package static let copyWithNothingDisabled = "\(copy) nothing so far"
 
   /// Removes the prefix or user that 0.4.0 names in `quota_reached` and `budget_exhausted`, because
   /// every user can read the status.

@@ -34,7 +34,7 @@ package final class ElectionObserver {
     self.queue = queue
     candidates = LockQueueIndex(queue)
     self.options = options
-    self.options.outlastsOverload = options.waitsForLeader
+    self.options.retriesOnOverload = options.waitsForLeader
     self.context = context
   }
 

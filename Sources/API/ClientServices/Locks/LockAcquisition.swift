@@ -171,7 +171,7 @@ package struct LockAcquisition: Sendable {
   }
 
   /// Like `withdrawal`, but spares the lease, which the client may go on using at another node.
-  var withdrawalUnlessResumed: ClientRequest? {
+  var withdrawalKeepingLease: ClientRequest? {
     guard let lease, let writeRevision else { return nil }
     return hasIdempotencyKey ? withdrawal : deletion(of: lease, if: [.modRevision(writeRevision)])
   }

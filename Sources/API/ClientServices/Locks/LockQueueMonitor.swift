@@ -95,7 +95,8 @@ final class LockQueueMonitor {
         let query = WatchQuery(range: queue.query.range, from: page.readRevision.next)
         follow(
           WatchSubscription(
-            .watch(query), .init(outlastsOverload: true), minIndex: reply.header.index, in: context)
+            .watch(query), .init(retriesOnOverload: true), minIndex: reply.header.index, in: context
+          )
         )
       } catch {
         guard error.code == .overloaded else { return fail(error) }

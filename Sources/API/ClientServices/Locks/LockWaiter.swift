@@ -149,7 +149,7 @@ package final class LockWaiter {
     }
     // This watch is the caller's own, so it also ends when the caller's permission is revoked.
     let deletion = WatchQuery(range: .key(entry.key), from: revision.next, wantsPuts: false)
-    let watch = WatchSubscription(.watch(deletion), .init(outlastsOverload: true), in: waiting)
+    let watch = WatchSubscription(.watch(deletion), .init(retriesOnOverload: true), in: waiting)
     Self.awaitEvent(of: watch, wake)
     monitor.awaitTurn(of: entry, in: waiting, wake)
   }
@@ -207,7 +207,7 @@ package final class LockWaiter {
   /// `handoverGrace`. A client that resumes in time rewrites the key and keeps its position.
   /// Otherwise the key is deleted or, if the request had been resent, expires with its lease.
   private func suspend() {
-    guard let withdrawal = acquisition.withdrawalUnlessResumed,
+    guard let withdrawal = acquisition.withdrawalKeepingLease,
       acquisition.isRepeatable || request.interruption == .redirect
     else { return finish(.failure(.interrupted)) }
     guard let completion = completion.take() else { return }

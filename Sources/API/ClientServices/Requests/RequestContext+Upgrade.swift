@@ -49,7 +49,7 @@ extension RequestContext {
 
 extension NodeStatus {
   fileprivate var upgradeObstacle: String? {
-    guard reachable, let senders = details?.bareDurationSenders else {
+    guard reachable, let senders = details?.unitlessDurationClients else {
       let problem = reachable ? "does not report" : "is unreachable"
       return "node \(id.number) \(problem), so it is unknown what its clients send"
     }

@@ -23,13 +23,13 @@ package final class WatchSubscription: SubscriptionConsumer {
     package var rejectsFutureRevision = false
     /// Whether to retry while the node is overloaded. For a watch that continues a request which
     /// has already been accepted, and would otherwise lose its position.
-    package var outlastsOverload = false
+    package var retriesOnOverload = false
 
     package init(
       duration: TimeSpan? = nil, waitsForLeader: Bool = false, rejectsFutureRevision: Bool = false,
-      outlastsOverload: Bool = false
+      retriesOnOverload: Bool = false
     ) {
-      self.outlastsOverload = outlastsOverload
+      self.retriesOnOverload = retriesOnOverload
       self.duration = duration
       self.waitsForLeader = waitsForLeader
       self.rejectsFutureRevision = rejectsFutureRevision
@@ -39,7 +39,7 @@ package final class WatchSubscription: SubscriptionConsumer {
   private let context: RequestContext
   private var call: ClientCall
   private let rejectsFutureRevision: Bool
-  private let outlastsOverload: Bool
+  private let retriesOnOverload: Bool
   private var subscription: (any Subscription)?
   private var consumer: ((WatchUpdate) -> Void)?
   /// The end-of-watch update, saved for the next call to `next` if it arrived while no consumer was
@@ -64,7 +64,7 @@ package final class WatchSubscription: SubscriptionConsumer {
       timeoutMilliseconds: options.duration?.callTimeout ?? .max, caller: parent.caller)
     call.waitsForLeader = options.waitsForLeader
     rejectsFutureRevision = options.rejectsFutureRevision
-    outlastsOverload = options.outlastsOverload
+    retriesOnOverload = options.retriesOnOverload
     context.onEnd {
       if self.isAdmitted { self.context.watchAdmission?.releaseWatch() }
       self.subscription?.cancel()
@@ -160,7 +160,7 @@ package final class WatchSubscription: SubscriptionConsumer {
 
   private func finish(_ error: ClientError?) {
     // A watch is rejected for overload only before its first event, so a retry repeats none.
-    if error?.code == .overloaded, outlastsOverload {
+    if error?.code == .overloaded, retriesOnOverload {
       subscription.take()?.cancel()
       return context.scheduleRetry(subscribe)
     }

@@ -129,7 +129,7 @@ final class ActiveRPC: RPCResponseSink {
   /// drain waits for it, because some clients open a stream per renewal and never retry one.
   var awaitsFirstRenewal: Bool {
     (!hasMessage || handler == nil) && method.path.hasSuffix("/LeaseKeepAlive")
-      && .now() - startTime < Limits.firstRenewal
+      && .now() - startTime < Limits.firstRenewalWait
   }
 
   func recordRejection(_ reason: String) {

@@ -161,8 +161,8 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
   }
 
   private func admitsStream(isUrgent: @autoclosure () -> Bool) -> Bool {
-    guard openStreams.amount >= Limits.guaranteedStreams, !openStreams.admitsAnother(1),
-      !openStreams.admitsAnother(1, isUrgent: isUrgent())
+    guard openStreams.amount >= Limits.guaranteedStreams, !openStreams.admitsAnotherRequest(1),
+      !openStreams.admitsAnotherRequest(1, isUrgent: isUrgent())
     else { return true }
     client.recordRejection(of: "a stream", for: client.account, reason: "too many are open")
     return false
@@ -232,7 +232,7 @@ final class GRPCConnection: ChannelInboundHandler, HTTP2SessionDelegate {
 
   private var isBackedUp: Bool {
     unsent.amount >= Limits.unsentBytesUnderPressure
-      && (unsent.amount >= Limits.unsentBytes || !unsent.admitsAnother(1))
+      && (unsent.amount >= Limits.unsentBytes || !unsent.admitsAnotherRequest(1))
   }
 
   private func openWindow() {

@@ -89,7 +89,7 @@ final class GRPCStream: RPCResponseSink {
       isDecodeScheduled = false
       let size = decodeMessage()
       if size == nil { didDecode() } else { scheduleDecode() }
-      return (size ?? 0) + Limits.unsentOverhead
+      return (size ?? 0) + Limits.queuedMessageOverheadBytes
     }
   }
 
@@ -147,7 +147,7 @@ final class GRPCStream: RPCResponseSink {
   func start() {
     guard !isFinished else { return }
     var weight = max(requestBytes, Limits.callBytes)
-    let work = min(requestBytes * Limits.transactionFactor, Limits.transactionBytes)
+    let work = min(requestBytes * Limits.transactionWeightFactor, Limits.transactionBytes)
     if work > weight, call?.method.path == "/etcdserverpb.KV/Txn" { weight = work }
     let permit = WeightedSemaphore.Permit(weight: weight)
     callPermit = permit
@@ -170,7 +170,7 @@ final class GRPCStream: RPCResponseSink {
       hasResponded = true
       connection.write(GRPCHeaders.response, on: id)
     }
-    let onSent = onSent ?? trackUnsent(message.bytes.count + Limits.unsentOverhead)
+    let onSent = onSent ?? trackUnsent(message.bytes.count + Limits.queuedMessageOverheadBytes)
     guard message.splices.isEmpty, message.size <= Limits.chunkBytes, queue?.isEmpty ?? true else {
       if queue == nil { queue = ResponseQueue(id, on: connection) }
       return queue?.append(message, onSent: onSent) ?? ()

@@ -20,7 +20,7 @@ final class HTTP2RouteStream: HTTP2ResponseSink {
     guard isLast || !bytes.isEmpty else {
       return connection.server.chunkScheduler.add {
         onSent()
-        return Limits.unsentOverhead
+        return Limits.queuedMessageOverheadBytes
       }
     }
     connection.session.send(

@@ -87,7 +87,7 @@ extension EtcdCallContext {
   ) {
     let limit = server.transactionResponseBytes
     let isShort =
-      jobs.count <= Limits.inlineRanges && jobs.allSatisfy { $0.isShort(in: currentView) }
+      jobs.count <= Limits.maxRangesOnEventLoop && jobs.allSatisfy { $0.isShort(in: currentView) }
     var (selections, bytes) = ([RangeReadResult](), 0)
     // Read one range at a time, so that a canceled call stops early and other calls are not
     // starved.

@@ -21,7 +21,7 @@ struct RangeReadJob: Sendable {
     // Even a few keys take long to sort if their values are large.
     if request.target == RangeRequest.SortTarget.value.rawValue { return false }
     guard let segments else { return !view.isScan(query) }
-    return segments.count <= Limits.inlineRanges
+    return segments.count <= Limits.maxRangesOnEventLoop
       && segments.allSatisfy { segment in
         (query.range, query.revision) = (segment.range, segment.revision)
         return !view.isScan(query)

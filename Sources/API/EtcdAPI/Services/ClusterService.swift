@@ -146,7 +146,7 @@ enum ClusterService {
   private static func readMembership(
     _ context: EtcdCallContext, _ completion: @escaping UnaryCall.ResponseHandler,
     promoted: NodeID? = nil,
-    reads: Int = Limits.membershipReads, _ next: @escaping (MembershipView) -> Void
+    reads: Int = Limits.maxMembershipPolls, _ next: @escaping (MembershipView) -> Void
   ) {
     let failure: GRPCStatus? = promoted == nil ? nil : .timedOut
     context.submit(.membership) { reply in

@@ -10,7 +10,7 @@ enum KeyValueService {
   ) throws(GRPCStatus) {
     let request = try RangeRequest(message)
     var query = try request.query()
-    (query.isShortOnly, query.maxBytes) = (true, UInt32(Limits.smallResponseBytes))
+    (query.declinesExpensiveRead, query.maxBytes) = (true, UInt32(Limits.smallResponseBytes))
     context.submit(.read(query, request.consistency)) { [keys = query.range] reply in
       guard case .range(let page) = reply.body else {
         return completion(.failure(reply.body.status))

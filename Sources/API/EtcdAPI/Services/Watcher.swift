@@ -40,7 +40,7 @@ final class Watcher {
     // Keep the watch open while the cluster has no leader. A client that would rather switch to
     // another node sets etcd's `hasleader` metadata, and `GRPCConnection` then fails its stream.
     WatchSubscription(
-      .watch(query), .init(waitsForLeader: true, outlastsOverload: isResumed),
+      .watch(query), .init(waitsForLeader: true, retriesOnOverload: isResumed),
       in: stream.context.request)
   }
 

@@ -195,7 +195,9 @@ extension ClientConnection {
   }
 
   private func persistence(after head: RequestHead) -> ResponseHead.KeepAliveMode {
-    guard head.isKeepAlive, listener.phase != .draining, !isReserveExpiring else { return .close }
+    guard head.isKeepAlive, listener.phase != .draining, !mustCloseReservedConnection else {
+      return .close
+    }
     return head.version == .http11 ? .keepAlive : .explicitKeepAlive
   }
 
@@ -208,7 +210,7 @@ extension ClientConnection {
       inputState = .discarding(total)
       if total > server.limits.bodyBytes { endInput() }
     case .body(let request, var body):
-      if let role = roleToBuffer(body.readableBytes + part.readableBytes, of: request) {
+      if let role = roleRequiredToBuffer(body.readableBytes + part.readableBytes, of: request) {
         return authenticate(request, as: role) { self.receive(part) }
       }
       inputState = .discarding(0)
@@ -254,7 +256,7 @@ extension ClientConnection {
 
   func perform(_ request: Request, _ body: ByteBuffer) {
     running = request.route.concurrency
-    let role = roleToPerform(request)
+    let role = roleRequiredToPerform(request)
     let isDelayed =
       body.readableBytes > 0 && server.largeMessages.delays(bodyBytes: body.readableBytes)
     guard role != nil || isDelayed else { return dispatch(request, body) }

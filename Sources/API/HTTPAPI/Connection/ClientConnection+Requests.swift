@@ -66,7 +66,7 @@ extension ClientConnection {
   }
 
   /// Returns the role to check before the body grows to `size`, once it is no longer small.
-  func roleToBuffer(_ size: Int, of request: Request) -> RequiredRole? {
+  func roleRequiredToBuffer(_ size: Int, of request: Request) -> RequiredRole? {
     guard size > server.limits.smallBodyBytes, !request.isBodyAuthorized,
       server.services.requiresAuthentication, request.actualRole != .anonymous
     else { return nil }
@@ -103,7 +103,7 @@ extension ClientConnection {
   }
 
   /// Returns the role to check once a request is complete, or nil if it needs no check.
-  func roleToPerform(_ request: Request) -> RequiredRole? {
+  func roleRequiredToPerform(_ request: Request) -> RequiredRole? {
     if certificate == .rootCertificate, request.fields.credential == nil,
       Routes.openToRootCertificate.contains(where: { $0 === request.route })
     {
@@ -173,7 +173,9 @@ extension ClientConnection {
         let action = try makeAction(request, server.limits)
         try request.validateHeaderOptions(for: action)
         try request.bareDuration?.admit(in: request, on: server)
-        if request.hasEmptyBound, server.group.level >= .explicitAll { throw .emptyBound }
+        if request.hasEmptyPrefixOrStart, server.group.level >= .explicitAllKeysFlag {
+          throw .emptyBound
+        }
         return try work(for: request, action)
       case .local(let render):
         try request.validateHeaderOptions(for: nil)

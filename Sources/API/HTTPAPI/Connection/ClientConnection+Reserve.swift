@@ -22,7 +22,7 @@ extension ClientConnection {
   private var age: UInt64 { server.tick - openedTick - queuedTicks - currentQueuedTicks }
 
   /// Whether a reserved connection must close as soon as it has no request.
-  var isReserveExpiring: Bool { isReserved && age >= server.limits.lingerTicks }
+  var mustCloseReservedConnection: Bool { isReserved && age >= server.limits.lingerTicks }
 
   /// Whether a newer connection may take the slot: the client has sent nothing, or has had time for
   /// a probe.

@@ -89,7 +89,7 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
     }
     // Keep buffering during the password check, because the client may fill the stream's window
     // anyway. Until the check ends, the body counts against the client's IP address.
-    if let role = connection.roleToBuffer(receivedBytes, of: request) {
+    if let role = connection.roleRequiredToBuffer(receivedBytes, of: request) {
       authenticate(request, as: role) {}
     }
     guard isReceiving else { return }
@@ -108,7 +108,7 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
     }
     guard let request = request.take() else { return }
     let isDelayed = server.largeMessages.delays(bodyBytes: body.readableBytes)
-    authenticate(request, as: connection.roleToPerform(request), isDelayed: isDelayed) {
+    authenticate(request, as: connection.roleRequiredToPerform(request), isDelayed: isDelayed) {
       self.dispatch(request)
     }
   }

@@ -28,7 +28,7 @@ struct AuthRequestBody {
         if field == .roles {
           try scanner.beginArray()
           while try scanner.nextElement() {
-            guard roles.count < Limits.listedRoles else { throw ClientError(.auth(.tooMany)) }
+            guard roles.count < Limits.maxRolesOfNewUser else { throw ClientError(.auth(.tooMany)) }
             roles.append(try scanner.readString())
           }
           values[field] = []
@@ -53,7 +53,7 @@ struct AuthRequestBody {
     return String(decoding: bytes, as: UTF8.self)
   }
 
-  var hasEmptyBound: Bool { (values[.prefix] ?? values[.start])?.isEmpty == true }
+  var hasEmptyPrefixOrStart: Bool { (values[.prefix] ?? values[.start])?.isEmpty == true }
 
   func range() throws(ClientError) -> KeyRange {
     if values[.all] != nil {

@@ -31,6 +31,6 @@ struct BareDuration {
     let isStarting = server.services.isReplayingLog || server.port.header.index == .zero
     guard server.group.level < .durationUnits else { throw rejection }
     guard !isStarting else { throw .replayingLog }
-    server.port.recordBareDuration(from: request.client.origin(request.account))
+    server.port.recordUnitlessDuration(from: request.client.origin(request.account))
   }
 }

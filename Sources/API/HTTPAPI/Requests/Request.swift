@@ -32,7 +32,7 @@ final class Request {
   var bareDuration: BareDuration?
   /// Whether a delete or a permission grant has an empty prefix or start. Clients of release 0.4.0
   /// send that on purpose, so it is rejected only from feature level 7 on.
-  var hasEmptyBound = false
+  var hasEmptyPrefixOrStart = false
 
   init(
     _ method: RequestMethod, _ target: RequestTarget, _ fields: RequestHeaders, _ limits: Limits,

@@ -59,7 +59,7 @@ extension TransactionJSONParser {
         "this would delete every key: add \"all\":true to confirm, or specify a prefix")
     case (false, true): throw .badRequest("specify \"all\":true, or a key range, not both")
     }
-    if !isAll, fields.start?.isEmpty == true { hasEmptyBound = true }
+    if !isAll, fields.start?.isEmpty == true { hasEmptyPrefixOrStart = true }
     return Delete(range: range, wantsPrevious: wantsPrevious)
   }
 

@@ -13,8 +13,8 @@ internal import JSONText
 struct TransactionJSONParser {
   var scanner: JSONScanner
   let limits: Limits
-  /// See `Request.hasEmptyBound`.
-  var hasEmptyBound = false
+  /// See `Request.hasEmptyPrefixOrStart`.
+  var hasEmptyPrefixOrStart = false
   private var operations = 0
   /// The maximum nesting depth, which matches that of the binary command encoding.
   private static let nesting = 8

@@ -78,13 +78,15 @@ extension MetricsPage {
         "quoin_client_" + suffix, suffix.hasSuffix("_total") ? "counter" : "gauge"
       )
       begin(name, "\(subject) of the busiest users and addresses.", type: type)
-      for client in clients.prefix(Limits.usageLabels) {
+      for client in clients.prefix(Limits.maxUsageMetricLabels) {
         sample(name, labels: label("client", "\(client.id)"), Double(client[keyPath: path]))
       }
     }
     let name = "quoin_quota_used_ratio"
     begin(name, "The used part of the fullest quotas.", type: "gauge")
-    for usage in quotas.sorted(by: { $0.fraction > $1.fraction }).prefix(Limits.usageLabels) {
+    for usage in quotas.sorted(by: { $0.fraction > $1.fraction }).prefix(
+      Limits.maxUsageMetricLabels)
+    {
       let prefix = String(validating: usage.quota.prefix, as: UTF8.self)
       let encoded = String(decoding: Base64.encoded(usage.quota.prefix), as: UTF8.self)
       sample(

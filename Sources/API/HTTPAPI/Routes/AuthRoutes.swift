@@ -139,7 +139,7 @@ enum AuthRoutes {
       let body = try AuthRequestBody(
         request.body, allowing: [.key, .prefix, .start, .end, .all, .access],
         like: #"{"prefix":"web/","access":"read"}"#)
-      request.hasEmptyBound = body.hasEmptyBound
+      request.hasEmptyPrefixOrStart = body.hasEmptyPrefixOrStart
       let permission = Permission(try body.access(), on: try body.range())
       return .write(.auth([.permit(role: request.name, permission)]), .permissionsChanged)
     },

@@ -40,7 +40,7 @@ enum LockRoutes {
     }
     let options = LockWaiter.Options(
       wait: .milliseconds(body.wait - waited),
-      outageTolerance: try request.timeout(limits) ?? Limits.lockOutage)
+      outageTolerance: try request.timeout(limits) ?? Limits.lockOutageTolerance)
     return try request.serve(limits, isLongRunning: true) { context, completion in
       let (id, start) = (resumed.map { LeaseID($0) } ?? context.services.newLeaseID(), context.now)
       let lease = LockAcquisition.Lease.new(

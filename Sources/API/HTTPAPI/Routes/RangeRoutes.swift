@@ -72,7 +72,7 @@ enum RangeRoutes {
       throw .badRequest("this would delete every key: add all=true to confirm, or specify a prefix")
     case (false, true): throw .badRequest("specify all=true, or a key range, not both")
     }
-    request.hasEmptyBound = range != .all && request.parameters[.start]?.isEmpty == true
+    request.hasEmptyPrefixOrStart = range != .all && request.parameters[.start]?.isEmpty == true
     let wantsPrevious = try request.parameters.flag(.prev)
     let delete = Delete(range: range, wantsPrevious: wantsPrevious)
     return .write(.delete(delete), wantsPrevious ? .changeWithPrevious : .change)

@@ -8,7 +8,7 @@ enum TransactionRoutes {
     Route(.post, "/v1/txn", "runs a transaction") { request, limits throws(ClientError) in
       var reader = TransactionJSONParser(request.body, limits)
       let transaction = try reader.read()
-      request.hasEmptyBound = reader.hasEmptyBound
+      request.hasEmptyPrefixOrStart = reader.hasEmptyPrefixOrStart
       return .write(.transaction(transaction), .transaction)
     },
     Route(

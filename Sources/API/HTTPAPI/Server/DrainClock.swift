@@ -20,7 +20,7 @@ struct DrainClock: Sendable {
   }
 
   mutating func advance(to now: NIODeadline) {
-    elapsed += min(now - lastStep, Limits.drainStall)
+    elapsed += min(now - lastStep, Limits.drainStallThreshold)
     lastStep = now
   }
 

@@ -41,7 +41,7 @@ package final class HTTPServerGroup: Sendable {
   /// - Parameter isPreferred: Whether the client's address has few connections.
   func acquireSlot(isLocal: @autoclosure () -> Bool, isPreferred: Bool) -> ConnectionSlot? {
     if acquire(.regular) { return .regular }
-    let kept = isPreferred ? 0 : keptSlots
+    let kept = isPreferred ? 0 : slotsKeptForLightClients
     if isLocal(), acquire(.localReserve, leaving: kept) { return .localReserve }
     if acquire(.reserve, leaving: kept) { return .reserve }
     if acquire(.rejected) { return .rejected }
@@ -51,14 +51,14 @@ package final class HTTPServerGroup: Sendable {
 
   /// How many slots of `.reserve`, and of `.localReserve`, only clients with few connections may
   /// take, so that they can log in during a flood.
-  private var keptSlots: Int { limits.reservedConnections / 8 }
+  private var slotsKeptForLightClients: Int { limits.reservedConnections / 8 }
 
   /// Whether a client address has few enough connections to be preferred. The threshold is low
-  /// enough that one address cannot fill the `keptSlots` by itself.
+  /// enough that one address cannot fill the `slotsKeptForLightClients` by itself.
   func hasFewConnections(_ account: ClientAccount) -> Bool {
     let own = account[.connections]
     return connections.share.reserve(forUserWith: own) > 0
-      && own < limits.reservedConnections / 2 - keptSlots
+      && own < limits.reservedConnections / 2 - slotsKeptForLightClients
   }
 
   /// - Parameter account: The user of a connection that is already counted against it, if known.

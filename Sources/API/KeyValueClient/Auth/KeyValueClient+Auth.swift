@@ -10,7 +10,7 @@ extension KeyValueClient {
   /// Exchanges a password for a token, to use as `ClientCredentials.token`. The token expires after
   /// twelve hours, or when the user's password or permissions change.
   public func signIn(user: String, password: String) async throws(ClientError) -> String {
-    try configuration.checkSecrets()
+    try configuration.checkSecretsMayBeSent()
     return try await read(.login(user: user, password: password), JSONReplyParser.token).0
   }
 
@@ -24,7 +24,7 @@ extension KeyValueClient {
   /// - Parameter rootPassword: creates the user `root` with this password. Ignored if `root`
   ///   exists, and required if it does not.
   public func enableAuthentication(rootPassword: String? = nil) async throws(ClientError) {
-    if rootPassword != nil { try configuration.checkSecrets() }
+    if rootPassword != nil { try configuration.checkSecretsMayBeSent() }
     try await sendPassword(
       HTTPRequest(post: "/v1/auth/enable") { json in
         if let rootPassword { json.member("password", rootPassword) }
@@ -82,7 +82,7 @@ extension KeyValueClient {
       guard error.code == .unauthenticated else { return false }
     }
     var probe = HTTPRequest(.get, "/readyz")
-    probe.takesTimeout = false
+    probe.acceptsTimeoutParameter = false
     return (try? await perform(probe, .read) { _ in }) != nil
   }
 }

@@ -25,7 +25,7 @@ extension KeyValueClient {
   ) async throws(ClientError) {
     // Feature level 7 needs `all` instead of an empty prefix, but older nodes may not know `all`.
     var isAll = range == .all
-    if isAll { isAll = try await status().level >= .explicitAll }
+    if isAll { isAll = try await status().level >= .explicitAllKeysFlag }
     try await send(
       HTTPRequest(post: Self.path(role: name) + "/permit") { json in
         json.member("access", access.text)

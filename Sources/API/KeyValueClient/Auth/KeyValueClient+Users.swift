@@ -14,7 +14,7 @@ extension KeyValueClient {
   public func addUser(
     _ name: String, password: String?, roles: [String] = []
   ) async throws(ClientError) {
-    if password != nil { try configuration.checkSecrets() }
+    if password != nil { try configuration.checkSecretsMayBeSent() }
     try await sendPassword(
       HTTPRequest(post: "/v1/users") { json in
         json.member("name", name)
@@ -34,7 +34,7 @@ extension KeyValueClient {
 
   /// Changes a user's password, which invalidates the user's tokens.
   public func setPassword(_ password: String, ofUser name: String) async throws(ClientError) {
-    try configuration.checkSecrets()
+    try configuration.checkSecretsMayBeSent()
     try await sendPassword(
       HTTPRequest(post: Self.path(user: name) + "/password") { $0.member("password", password) })
   }

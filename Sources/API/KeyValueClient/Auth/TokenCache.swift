@@ -26,7 +26,7 @@ final class TokenCache: Sendable {
   func isLoginDue(with credentials: ClientCredentials, at now: ContinuousClock.Instant) -> Bool {
     state.withLock { state in
       guard let known = state, known.credentials == credentials else {
-        state = State(credentials: credentials, nextLogin: now + Limits.firstLogin)
+        state = State(credentials: credentials, nextLogin: now + Limits.firstLoginDelay)
         return false
       }
       guard now >= known.nextLogin else { return false }

@@ -53,7 +53,8 @@ enum ErrorReplyParser {
       errorCode, message.isEmpty ? "refused: \(code)" : message,
       outcome: ClientError.Outcome(rawValue: outcome) ?? .unknown, retryable: retryable,
       leader: leader,
-      cause: cause.map(ClientError.Cause.init) ?? .init(releasedMessage: message, code: errorCode))
+      cause: cause.map(ClientError.Cause.init)
+        ?? .init(inferredFromMessage: message, code: errorCode))
   }
 
   private static func leaderHint(_ scanner: inout JSONScanner) throws(JSONError) -> LeaderHint? {

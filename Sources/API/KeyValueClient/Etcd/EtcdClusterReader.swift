@@ -122,8 +122,9 @@ package struct EtcdClusterReader: Sendable {
     // An etcd member lists leases from its local state, which may lag. Do a linearizable read first
     // to make the member catch up.
     _ = try await revision()
-    let (ids, hasHeader) = try await query("/v3/kv/lease/leases", "{}", wait: Limits.etcdLeaseList)
-    {
+    let (ids, hasHeader) = try await query(
+      "/v3/kv/lease/leases", "{}", wait: Limits.etcdLeaseListExtraTime
+    ) {
       name, scanner, found throws(JSONError) in
       if name == "header" { found.1 = true }
       guard name == "leases" else { return false }
@@ -215,7 +216,7 @@ package struct EtcdClusterReader: Sendable {
     var request = HTTPRequest(.post, path, body: body[...])
     // Send the bare token, because etcd 3.4 does not accept a `Bearer` prefix.
     if let token { request.headers = [("Authorization", token)] }
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     request.wait = wait
     return try await client.perform(request, .read) { reply throws(ReplyDecodingError) in
       try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in

@@ -8,7 +8,7 @@ extension KeyValueClient {
   package func copyLease(_ id: LeaseID, seconds: UInt64) async throws(ClientError) -> Bool {
     let body = #"{"ID":"\#(Int64(bitPattern: id.number))","TTL":"\#(seconds)"}"#
     var request = HTTPRequest(.post, "/v3/lease/grant", body: Array(body.utf8)[...])
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     do throws(ClientError) {
       try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyDecodingError) in }
       return true

@@ -148,7 +148,7 @@ extension HTTPRequest {
     writer.endObject()
     let target = URLBuilder("/v1/locks", key: name)
     var request = HTTPRequest(.post, target.text, body: writer.bytes[...])
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     request.wait = wait
     return request
   }

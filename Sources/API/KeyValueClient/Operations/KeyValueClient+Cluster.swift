@@ -108,7 +108,7 @@ extension KeyValueClient {
   /// The maximum key and value sizes that the responding node accepts, in bytes.
   package func recordSizeLimits() async throws(ClientError) -> (key: UInt64, value: UInt64) {
     var request = HTTPRequest(.get, "/v1/cluster/limits")
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     return try await perform(request, .read) { reply throws(ReplyDecodingError) in
       try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
         var (key, value): (UInt64?, UInt64?) = (nil, nil)

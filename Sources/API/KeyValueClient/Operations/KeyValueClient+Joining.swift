@@ -17,7 +17,7 @@ extension KeyValueClient {
   /// node.yaml.
   package func sharedSettings() async throws(ClientError) -> [String: String] {
     var request = HTTPRequest(.get, "/v1/cluster/settings")
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     return try await read(request) { scanner throws(JSONError) in
       var settings: [String: String] = [:]
       try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
@@ -45,7 +45,7 @@ extension KeyValueClient {
       json.member("pem", pem)
       json.member("signature", signature)
     }
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     try await send(request, ifUnknown: .sendAgain)
   }
 
@@ -56,7 +56,7 @@ extension KeyValueClient {
     writer.member("secret", secret)
     writer.endObject()
     var request = HTTPRequest(.post, "/v1/cluster/join", body: writer.bytes[...])
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     return try await perform(request, .write(ifUnknown: .fail)) {
       reply throws(ReplyDecodingError) in
       try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in

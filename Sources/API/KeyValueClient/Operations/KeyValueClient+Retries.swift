@@ -272,7 +272,7 @@ extension HTTPRequest {
   /// before the client gives up. Without a reply, the client cannot know the request's outcome. The
   /// gap between the two timeouts allows for the server's half-second timer granularity.
   func withServerTimeout(by timeout: Duration) -> HTTPRequest {
-    guard takesTimeout else { return self }
+    guard acceptsTimeoutParameter else { return self }
     let milliseconds = max(1, timeout.nanoseconds / 1_000_000 * 3 / 5)
     var bounded = self
     bounded.target += "\(target.contains("?") ? "&" : "?")timeout_ms=\(min(milliseconds, 60_000))"

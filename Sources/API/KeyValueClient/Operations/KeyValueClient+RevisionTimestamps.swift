@@ -39,14 +39,14 @@ extension KeyValueClient {
   /// Returns the raw response body of a GET request for `path`.
   package func document(_ path: String) async throws(ClientError) -> [UInt8] {
     var request = HTTPRequest(.get, path)
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     return try await perform(request, .read) { reply throws(ReplyDecodingError) in reply.body }
   }
 
   /// Runs the node's tests for `kvctl doctor`.
   package func hostChecks() async throws(ClientError) -> [HostCheck] {
     var request = HTTPRequest(.get, "/v1/status/checks")
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     return try await read(request) { scanner throws(JSONError) in
       try JSONReplyParser.member("checks", &scanner, [HostCheck].readJSON)
     }.0

@@ -13,7 +13,7 @@ extension KeyValueClient {
   /// Returns the busiest clients of the node that responds. Only root sees other users.
   public func clientUsage(limit: Int = 20) async throws(ClientError) -> [ClientUsage] {
     var request = HTTPRequest(.get, "/v1/usage/clients?limit=\(limit)")
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     return try await read(request, JSONReplyParser.clients).0
   }
 

@@ -25,7 +25,7 @@ struct OutageTracker: Sendable {
     if failure.isTLSRejection {
       let first = tlsRejection?.first ?? now
       tlsRejection = (first, failure)
-      if now - first >= deadline * Limits.rejectedDeadlines { return true }
+      if now - first >= deadline * Limits.tlsRejectionDeadlineMultiple { return true }
     } else if failure.isFromServer {
       // A server response proves that at least one node accepts this client's TLS settings, so
       // forget earlier TLS rejections.

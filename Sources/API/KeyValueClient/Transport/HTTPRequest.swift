@@ -15,7 +15,7 @@ package struct HTTPRequest: Sendable {
   package var body: Bytes
   /// Whether the route accepts the `timeout_ms` parameter. Routes that only read local state reject
   /// it.
-  package var takesTimeout = true
+  package var acceptsTimeoutParameter = true
   /// Extra time allowed for the reply to a blocking request, such as a wait for a lock.
   package var wait: Duration = .zero
   /// Whether one attempt may use the whole deadline instead of `replyTimeout`.

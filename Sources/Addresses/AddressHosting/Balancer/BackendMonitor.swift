@@ -15,7 +15,7 @@ struct BackendMonitor: Sendable {
   private var comparison: HealthMonitor?
   /// Whether the check from this host's own address passed when the main check last failed. Nil
   /// until that is known.
-  private var answersOwnAddress: Bool?
+  private var passesCheckFromHostAddress: Bool?
 
   /// - Parameter toleratedFailures: if given, the backend is assumed to be up, and stays so through
   ///   that many initial failures.
@@ -30,7 +30,7 @@ struct BackendMonitor: Sendable {
       return monitor.health.state == .healthy ? .up : .pending
     }
     guard source != nil else { return .down }
-    return answersOwnAddress.map { $0 ? .noReturnPath : .down } ?? .pending
+    return passesCheckFromHostAddress.map { $0 ? .noReturnPath : .down } ?? .pending
   }
 
   var remark: String { monitor.health.remark }
@@ -50,7 +50,7 @@ struct BackendMonitor: Sendable {
     guard source != nil, monitor.consecutiveFailures > 0 else {
       comparison?.cancel(&context)
       comparison = nil
-      if monitor.health.state != .failing { answersOwnAddress = nil }
+      if monitor.health.state != .failing { passesCheckFromHostAddress = nil }
       return
     }
     if comparison == nil {
@@ -62,8 +62,8 @@ struct BackendMonitor: Sendable {
     comparison?.reconcile(&context)
     guard let state = comparison?.health.state, state != .unknown else { return }
     // Update only on a new failure: a recovering backend may pass the own-address check first.
-    if answersOwnAddress == nil || monitor.consecutiveFailures > failures {
-      answersOwnAddress = state == .healthy
+    if passesCheckFromHostAddress == nil || monitor.consecutiveFailures > failures {
+      passesCheckFromHostAddress = state == .healthy
     }
   }
 

@@ -63,7 +63,7 @@ struct BackendPool: Sendable {
     } else if role.isHolder, !newRole.isHolder {
       // Remember `noReturnPath` verdicts until the next holder's own checks can report them.
       holderVerdicts = members.map(\.status).filter { $0.verdict == .noReturnPath }
-      holderVerdictsExpiry = context.now + Limits.verdictMemory
+      holderVerdictsExpiry = context.now + Limits.holderVerdictLifetime
     }
     if newRole.isHostHealthy, !role.isHostHealthy {
       // Restart these checks, because this host, not the backend, may have caused the failures.
@@ -89,7 +89,7 @@ struct BackendPool: Sendable {
       }
       return backend
     }
-    holderVerdictsExpiry = now + Limits.verdictMemory
+    holderVerdictsExpiry = now + Limits.holderVerdictLifetime
     nextDeadline = min(nextDeadline, holderVerdictsExpiry)
     evaluate(at: now)
   }

@@ -20,7 +20,7 @@ extension ServiceHealth {
       }
       if backend.verdict == .up, backend.weight == 0 { return "\(backend.target) draining" }
       return backend.remark.isEmpty ? nil : "\(backend.target) \(backend.remark)"
-    }.prefix(Limits.namedBackends)
+    }.prefix(Limits.maxBackendsInRemark)
     if ignoredRegistrations > 0 { parts.append("ignored registrations: \(ignoredRegistrations)") }
     let isPending = !isComplete || backends.contains { $0.verdict == .pending && $0.weight > 0 }
     self.init(

@@ -122,11 +122,13 @@ extension HostedAddress {
   /// backend to be up, and would otherwise empty the load balancers of a pin.
   mutating func forwardingRules(at now: Instant) -> [PortForwardingRule]? {
     if isPinned, pinning.isInherited || entry == nil || guarded?.isOutdated == true {
-      pinning.backendsDueBy = now + Limits.inheritedBackendsTimeout
+      pinning.backendCheckDeadline = now + Limits.inheritedBackendsTimeout
       return nil
     }
-    if let due = pinning.backendsDueBy, now < due, hold != nil, !balancers.isChecked { return nil }
-    pinning.backendsDueBy = nil
+    if let due = pinning.backendCheckDeadline, now < due, hold != nil, !balancers.isChecked {
+      return nil
+    }
+    pinning.backendCheckDeadline = nil
     return balancers.rules
   }
 
@@ -158,7 +160,7 @@ extension HostedAddress {
     }
     pinning.mark(address, currentMarker, &context)
     guard request.stage == .pinning else { return prepareForcedPin(request, &context) }
-    guard pinning.markTask == nil, hold?.hasAddress == true else { return }
+    guard pinning.markerWriteTask == nil, hold?.hasAddress == true else { return }
     if addressPin.record?.pin.isForced == true, !matchesDefinition || guarded?.isOutdated == true {
       endPinnedHold()
       return pinning.finishRequest(failure: "the definition of \(address) has changed")

@@ -25,14 +25,14 @@ struct PinProgress: Sendable {
   /// the address table may be an outdated one from the replay of the log.
   var isInherited = false
   /// Until this time, vipguard keeps its forwarding rules while the backends are still unchecked.
-  var backendsDueBy: Instant?
+  var backendCheckDeadline: Instant?
   var reported = HostPin.unknown
   var previousHost = PreviousHostCheck()
 
   /// The marker on the node's disk. With one, the next kvnode asks vipguard before it runs a
   /// release hook, even if the address is not in its table.
   private(set) var marker: PinMarker?
-  private(set) var markTask: UInt32?
+  private(set) var markerWriteTask: UInt32?
 
   init(marker: PinMarker?) { self.marker = marker }
 
@@ -43,15 +43,15 @@ struct PinProgress: Sendable {
   }
 
   mutating func mark(_ address: IPAddress, _ wanted: PinMarker?, _ context: inout HostingContext) {
-    guard markTask == nil, marker != wanted else { return }
-    (marker, markTask) = (wanted, context.start(.markPinned(address, wanted)))
+    guard markerWriteTask == nil, marker != wanted else { return }
+    (marker, markerWriteTask) = (wanted, context.start(.markPinned(address, wanted)))
   }
 
   /// Handles the result of writing the marker. A failure is only logged and does not prevent the
   /// pin, because a full disk may be why the quorum is gone.
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
-    guard case .finished(let id, let failure) = event, id == markTask else { return }
-    markTask = nil
+    guard case .finished(let id, let failure) = event, id == markerWriteTask else { return }
+    markerWriteTask = nil
     context.forget(id)
     if let failure { context.log(.warning, failure) }
   }

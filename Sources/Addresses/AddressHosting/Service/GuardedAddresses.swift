@@ -62,7 +62,7 @@ struct GuardedAddresses: Sendable {
 
   /// Why a change of the address group has not been applied. The health is `unknown`, which evicts
   /// no holder: the next one would probably fail too, and then serve none of the addresses.
-  var regroupingProblem: ServiceHealth? {
+  var groupChangeProblem: ServiceHealth? {
     if let violation = wanted.violation { return ServiceHealth(.unknown, violation) }
     // A pin keeps its group, but a node that is catching up applies earlier definitions.
     if let pinned = channel.pin.record?.hello.addresses.map(\.address),
@@ -100,7 +100,7 @@ struct GuardedAddresses: Sendable {
     }
     // A holder defends its address and never yields it (RFC 5227, 2.4c), so this is only a remark.
     guard traffic.status == .isTrue, channel.term != nil, let conflict = channel.lastConflict,
-      now < conflict.at + Limits.conflictMemory
+      now < conflict.at + Limits.conflictReportDuration
     else { return traffic }
     return HostCondition(
       .trafficPasses, .isTrue, describe(conflict.host, using: conflict.address), at: now)

@@ -51,7 +51,7 @@ struct HostedAddress: Sendable {
   private var reconciledAt = Instant(nanoseconds: 0)
   private var reportedHealth: ServiceHealth?
   private var isNodeStopping = false
-  private var noticeSentBy = Instant(nanoseconds: 0)
+  private var releaseNoticeDeadline = Instant(nanoseconds: 0)
 
   init(
     _ address: IPAddress, _ settings: ServiceAddressHost.Settings,
@@ -66,8 +66,8 @@ struct HostedAddress: Sendable {
   }
 
   func isFinished(at now: Instant) -> Bool {
-    entry == nil && hold == nil && hooks.isIdle && guarded == nil && pinning.markTask == nil
-      && now >= noticeSentBy
+    entry == nil && hold == nil && hooks.isIdle && guarded == nil && pinning.markerWriteTask == nil
+      && now >= releaseNoticeDeadline
   }
 
   // MARK: Inputs
@@ -300,7 +300,7 @@ struct HostedAddress: Sendable {
         guarded?.nextDeadline(after: now) ?? .distantFuture, check.nextDeadline,
         balancers.nextDeadline),
       min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline, probe.nextDeadline),
-      min(penalty?.until ?? .distantFuture, noticeSentBy.ifAfter(now)),
+      min(penalty?.until ?? .distantFuture, releaseNoticeDeadline.ifAfter(now)),
       hold?.drainEnd?.ifAfter(now) ?? .distantFuture, pinning.request?.deadline ?? .distantFuture)
   }
 
@@ -379,7 +379,7 @@ struct HostedAddress: Sendable {
     unit = nil
     if hasStopped == true, hold != nil {
       registerNotice(&context)
-      noticeSentBy = context.now + Limits.noticeTime
+      releaseNoticeDeadline = context.now + Limits.noticeTime
     }
     closeChannel(&context)
     // The unit may have survivors, so this must not count as a confirmed release.
@@ -410,7 +410,7 @@ struct HostedAddress: Sendable {
       if isPinned, pinning.isInherited, let unit, unit.isUnpinned, !unit.isLeased {
         summary.add(ServiceHealth(.failing, "\(unit.definition.name) does not run under the pin"))
       }
-      summary.add(guarded?.regroupingProblem)
+      summary.add(guarded?.groupChangeProblem)
       summary.add(unit?.updateProblem)
       summary.add(check.health)
       summary.add(hooks.health)

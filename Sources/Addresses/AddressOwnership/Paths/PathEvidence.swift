@@ -32,7 +32,7 @@ struct PathEvidence: Sendable {
   private var settledAt: Instant?
   private var downSince: Instant?
   /// The outage for which this node wants to give up the address.
-  private var givingWay: String?
+  private var yieldReason: String?
   private var backoff: (reason: String, until: Instant, span: TimeSpan)?
 
   init(_ subject: PathMonitor.Subject, on node: NodeID, at now: Instant) {
@@ -43,7 +43,7 @@ struct PathEvidence: Sendable {
 
   mutating func update(_ new: PathMonitor.Subject, at now: Instant) {
     guard new != subject else { return }
-    if new.holder != node, let reason = givingWay {
+    if new.holder != node, let reason = yieldReason {
       let previous = backoff.flatMap {
         now < $0.until + $0.span * 2 ? $0.span : nil
       }
@@ -51,7 +51,7 @@ struct PathEvidence: Sendable {
         previous.map { min($0 * 2, Limits.pathBackoff.upperBound) } ?? Limits.pathBackoff.lowerBound
       backoff = (reason, now + span, span)
     }
-    (subject, probedUntil, downSince, givingWay) = (new, nil, nil, nil)
+    (subject, probedUntil, downSince, yieldReason) = (new, nil, nil, nil)
     if new.holder != nil { (dueAt, isUrgent) = (now + Limits.probeDelay, true) }
     if settledAt != nil { settledAt = now + Limits.probeDuration }
   }
@@ -89,7 +89,7 @@ struct PathEvidence: Sendable {
     }
     if sender == node {
       hadGateway = hadGateway || report.hasGateway
-      worked = (worked + report.newlyWorking).suffix(Limits.workedPaths)
+      worked = (worked + report.newlyWorking).suffix(Limits.maxRememberedWorkingPaths)
       hadNetwork = hadNetwork || report.reachesNetwork && subject.holder != node
     }
     return !report.failures.isEmpty || sender == node && hadGateway && !report.hasGateway
@@ -119,7 +119,7 @@ struct PathEvidence: Sendable {
 
   private mutating func judgeHolder(at now: Instant) -> PathVerdict? {
     let since = downSince.take()
-    givingWay = nil
+    yieldReason = nil
     guard let settledAt else { return nil }
     let current = probers.filter { $0.record.report.failures.isEmpty || $0.record.at >= settledAt }
     let valid = current.filter(\.record.report.reachesNetwork)
@@ -147,7 +147,7 @@ struct PathEvidence: Sendable {
     guard valid.contains(where: { $0.record.at >= (since ?? now) + Limits.pathConfirmation }) else {
       return .down(describe(outage))
     }
-    givingWay = "did not answer \(outage.path) when it held the address"
+    yieldReason = "did not answer \(outage.path) when it held the address"
     return .unfit(describe(outage))
   }
 

@@ -40,10 +40,10 @@ package struct PathMonitor: Sendable {
   private var period = Limits.probePeriod
   /// The gap between routine probes while nothing fails. Many addresses would otherwise cost a
   /// holder more ARP replies than a switch allows.
-  private var restSpacing = TimeSpan.zero
+  private var routineProbeSpacing = TimeSpan.zero
   private var nextProbe = Instant.distantFuture
   private var budgetFreeAt = Instant(nanoseconds: 0)
-  private var restEndsAt = Instant(nanoseconds: 0)
+  private var nextRoutineProbeAt = Instant(nanoseconds: 0)
   /// The addresses with a verdict, or with evidence that may lead to one.
   private var suspects: [IPAddress] = []
   private var nextJudgment = Instant.distantFuture
@@ -61,8 +61,9 @@ package struct PathMonitor: Sendable {
       _ = paths.update(address) { $0.update(subject, at: now) }
     }
     period = max(Limits.probePeriod, subjects.values.reduce(.zero) { $0 + $1.share })
-    let excess = UInt64(max(0, subjects.count - Limits.promptlyProbedAddresses))
-    restSpacing = Limits.probeSpacingAtRest * excess / (excess + Limits.probeSlowdownMidpoint)
+    let excess = UInt64(max(0, subjects.count - Limits.maxAddressesAtFullProbeRate))
+    routineProbeSpacing =
+      Limits.probeSpacingAtRest * excess / (excess + Limits.probeSlowdownMidpoint)
     nextProbe = max(budgetFreeAt, now)
     if !suspects.isEmpty { nextJudgment = now }
   }
@@ -78,14 +79,15 @@ package struct PathMonitor: Sendable {
     var first: (address: IPAddress, order: (Int, Instant), share: TimeSpan)?
     nextProbe = .distantFuture
     for (address, path) in paths {
-      let startAt = path.isUrgent || !suspects.isEmpty ? path.dueAt : max(path.dueAt, restEndsAt)
+      let startAt =
+        path.isUrgent || !suspects.isEmpty ? path.dueAt : max(path.dueAt, nextRoutineProbeAt)
       nextProbe = min(nextProbe, startAt)
       let order = (path.isUrgent ? 0 : 1, path.dueAt)
       guard now >= startAt, first.map({ order < $0.order }) ?? true else { continue }
       first = (address, order, path.subject.share)
     }
     guard let first else { return nil }
-    restEndsAt = now + restSpacing
+    nextRoutineProbeAt = now + routineProbeSpacing
     budgetFreeAt = now + first.share / 2
     nextProbe = budgetFreeAt
     _ = paths.update(first.address) { [period] in $0.beginProbe(next: now + period, at: now) }
@@ -117,14 +119,14 @@ package struct PathMonitor: Sendable {
   package mutating func judge(at now: Instant) -> Bool {
     guard now >= nextJudgment else { return false }
     // The time to probe every address once, plus an eighth for timers that fire late.
-    let round = max(period, restSpacing * UInt64(paths.count + paths.count / 8))
+    let round = max(period, routineProbeSpacing * UInt64(paths.count + paths.count / 8))
     var found = SortedMap<IPAddress, PathVerdict>()
     suspects = suspects.filter { address in
       let result = paths.update(address) { $0.judge(period: round, at: now) }
       found[address] = result?.verdict
       return result?.isSuspect == true
     }
-    nextJudgment = suspects.isEmpty ? .distantFuture : now + Limits.pathJudgment
+    nextJudgment = suspects.isEmpty ? .distantFuture : now + Limits.pathEvaluationInterval
     defer { verdicts = found }
     return found != verdicts
   }

@@ -60,7 +60,7 @@ struct LocalAddressState: Hashable, Sendable {
   var pin = LocalPinState()
   /// Whether the ID in `phase` comes from a forced pin or an earlier process's pin. It may equal
   /// the ID of another node's assignment, so it must never be reported as released.
-  private var hasForeignNumber = false
+  private var holdsUnderPinNumber = false
 
   var isHolding: Bool { if case .holding = phase { true } else { false } }
   var isIdle: Bool {
@@ -108,7 +108,7 @@ struct LocalAddressState: Hashable, Sendable {
     guard phase == .claiming(assignment) || phase == .holding(assignment) else { return }
     phase = .free
     retryAt = now + Self.retryDelay
-    if assignment != number, !hasForeignNumber { finish(assignment) }
+    if assignment != number, !holdsUnderPinNumber { finish(assignment) }
   }
 
   /// Handles vipguard's exit. The kernel expires the address at most `expiryMargin` after the end
@@ -116,7 +116,7 @@ struct LocalAddressState: Hashable, Sendable {
   mutating func guardGone(expiryMargin: TimeSpan) {
     switch phase {
     case .free: return
-    case _ where hasForeignNumber && number == nil: phase = .free
+    case _ where holdsUnderPinNumber && number == nil: phase = .free
     case .claiming(let assignment), .holding(let assignment), .releasing(let assignment):
       (phase, orphan, isOrphaned) = (.free, number ?? assignment, true)
       orphanEnd = lastSentDeadline + expiryMargin
@@ -126,14 +126,14 @@ struct LocalAddressState: Hashable, Sendable {
   mutating func released(_ assignment: UInt64) {
     guard phase == .releasing(assignment) else { return }
     phase = .free
-    if assignment != number, !hasForeignNumber { finish(assignment) }
+    if assignment != number, !holdsUnderPinNumber { finish(assignment) }
   }
 
   mutating func observe(_ found: HostPin) {
     pin.observe(found)
     guard let record = found.record else { return }
     if case .releasing = phase { return }
-    hasForeignNumber = record.isForced || record.number != number
+    holdsUnderPinNumber = record.isForced || record.number != number
     (phase, orphan, isOrphaned) = (.holding(record.number), nil, false)
   }
 
@@ -156,7 +156,7 @@ struct LocalAddressState: Hashable, Sendable {
     guard !pin.isForcing else { return nil }
     switch phase {
     case .claiming(let assignment), .holding(let assignment):
-      let isLeased = assignment == number && now < lease && !hasForeignNumber
+      let isLeased = assignment == number && now < lease && !holdsUnderPinNumber
       guard pin.mayExist ? !pin.mustRelease : isLeased else {
         phase = .releasing(assignment)
         return .release(assignment)
@@ -178,7 +178,7 @@ struct LocalAddressState: Hashable, Sendable {
       guard let number, !isOrphaned else { return nil }
       guard now < lease, now >= retryAt else { return nil }
       phase = .claiming(number)
-      hasForeignNumber = false
+      holdsUnderPinNumber = false
       lastSentDeadline = lease
       return .claim(number, until: lease)
     }

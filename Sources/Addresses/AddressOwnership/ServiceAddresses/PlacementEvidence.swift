@@ -14,7 +14,7 @@ struct PlacementEvidence: Hashable, Sendable {
   private var definitions = SortedMap<IPAddress, ServiceAddress>()
   private var changedAt = SortedMap<IPAddress, Change>()
   /// Since when another node has reported more working ports than the holder.
-  private var outservedSince = SortedMap<IPAddress, Instant>()
+  private var holderServesFewerPortsSince = SortedMap<IPAddress, Instant>()
 
   mutating func update(_ entries: [ServiceAddressEntry], index: LogIndex, at now: Instant) {
     let current = SortedMap(entries.map { ($0.service.address, $0.service) })
@@ -68,8 +68,8 @@ struct PlacementEvidence: Hashable, Sendable {
   mutating func acceptPartialService(
     in candidates: inout [PlacementCandidate], _ entries: [ServiceAddressEntry], at now: Instant
   ) -> Bool {
-    let before = outservedSince
-    outservedSince = SortedMap()
+    let before = holderServesFewerPortsSince
+    holderServesFewerPortsSince = SortedMap()
     var isWaiting = false
     for entry in entries where entry.service.options.balancers.count > 1 {
       let address = entry.service.address
@@ -81,7 +81,7 @@ struct PlacementEvidence: Hashable, Sendable {
         if served < most ?? 0 {
           guard candidate.node == entry.hold?.node else { continue }
           let since = before[address] ?? now
-          outservedSince[address] = since
+          holderServesFewerPortsSince[address] = since
           let skew = entry.service.options.balancers.map { $0.checkInterval + $0.checkTimeout }
             .max()
           guard now < since + max(skew ?? .zero, Limits.minBackendSkew) else { continue }

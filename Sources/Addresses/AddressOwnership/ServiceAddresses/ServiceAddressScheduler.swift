@@ -131,7 +131,9 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
   }
 
   /// Whether a live node has yet to get the first lease of an assignment.
-  package func owesLease(_ entries: [ServiceAddressEntry], at now: Instant) -> Bool {
+  package func hasAssignmentAwaitingFirstLease(_ entries: [ServiceAddressEntry], at now: Instant)
+    -> Bool
+  {
     entries.compactMap(\.hold).contains {
       $0.pin == nil && !$0.isRevoked && subleases.lastRenewal(of: $0.number) == nil
         && isHolderAlive($0, at: now)
@@ -215,7 +217,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     case .end(let assignment, let index):
       return propose(.pin(address, .end(assignment: assignment, index)), entry, at: now)
     case .adopt(var next, let isForced, let awaitsLease):
-      if cluster.level >= .timedTokens {
+      if cluster.level >= .timeBasedFencingTokens {
         next.pinToken = reports[next.node]?.report.pins[address]?.record?.token
       }
       if awaitsLease, let hold = entry.hold {
@@ -315,12 +317,12 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     if !waits.isEmpty { scheduleWakeup(at: now + times.interval, after: now) }
     guard let assignment = entry.hold else {
       guard waits.isEmpty, hasEnoughReports(entry, at: now) else { return nil }
-      return proposePass(entry, to: next, cluster, at: now)
+      return proposeReassignment(entry, to: next, cluster, at: now)
     }
     let end = subleases.end(of: assignment, stopTimeout: entry.stopTimeout)
     if now >= end {
       subleases.close(assignment.number)
-      return waits.isEmpty ? proposePass(entry, to: next, cluster, at: now) : nil
+      return waits.isEmpty ? proposeReassignment(entry, to: next, cluster, at: now) : nil
     }
     scheduleWakeup(at: end, after: now)
     // Do not revoke the assignment of an unreachable holder: the holder would not see the
@@ -346,7 +348,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     return propose(.revoke(address, assignment.number), entry, at: now)
   }
 
-  private mutating func proposePass(
+  private mutating func proposeReassignment(
     _ entry: ServiceAddressEntry, to next: ServiceAddressOperation.Assignment?,
     _ cluster: AddressClusterView, at now: Instant
   ) -> ServiceAddressOperation {

@@ -32,11 +32,11 @@ final class AddressLease {
   var restoreDeadline = Instant.distantFuture
   /// Whether the load balancers have forwarded without a break since the latest connection scan
   /// began. Otherwise the scan's result is incomplete, and is not sent.
-  var isInScan = false
+  var isCoveredByFlowScan = false
   /// The counts from the latest scan, and when it began.
   var traffic: (backends: [BackendObservation], at: Instant)?
   /// How many connection scans in a row have found nothing to copy to the standbys.
-  var emptyCopies = 0
+  var emptyFlowCopyCount = 0
   /// The addresses for which the kernel may track translated flows.
   var translated: [IPAddress] = []
   /// The previous holder's connections that still need a tickle ACK.
@@ -59,7 +59,7 @@ final class AddressLease {
     forwarding = wanted.compactMap { rule in
       rule.listener == next?.listener ? rule : forwarding.first { $0.listener == rule.listener }
     }
-    if wanted.isEmpty { (unrestored, isInScan, traffic) = ([], false, nil) }
+    if wanted.isEmpty { (unrestored, isCoveredByFlowScan, traffic) = ([], false, nil) }
     if forwarding == wanted, unrestored.isEmpty { (awaitsForwarding, unrestored) = (false, []) }
   }
 

@@ -9,14 +9,14 @@ struct ScanSchedule {
   /// When the next step of the current scan is due. Nil between scans.
   private var stepAt: Instant?
   /// When the pause ends that keeps scanning within its share of the time.
-  private var repaidAt = Instant.immediately
+  private var withinBudgetAt = Instant.immediately
 
   var isInPass: Bool { stepAt != nil }
 
   var deadline: Instant {
     if let stepAt { return stepAt }
-    guard isRequested else { return max(periodicAt, repaidAt) }
-    return beganAt + max(Limits.scanSpacing, repaidAt.since(beganAt + Limits.scanCredit))
+    guard isRequested else { return max(periodicAt, withinBudgetAt) }
+    return beganAt + max(Limits.scanSpacing, withinBudgetAt.since(beganAt + Limits.maxScanAdvance))
   }
 
   mutating func request() { isRequested = true }
@@ -27,8 +27,9 @@ struct ScanSchedule {
   }
 
   mutating func recordStep(from start: Instant, to end: Instant, isLast: Bool) {
-    let cost = min(end.since(start), Limits.scanStepCost)
-    repaidAt = min(max(repaidAt, start) + cost * Limits.scanTimeDivisor, end + Limits.maxScanPause)
+    let cost = min(end.since(start), Limits.maxChargedScanStep)
+    withinBudgetAt = min(
+      max(withinBudgetAt, start) + cost * Limits.scanTimeDivisor, end + Limits.maxScanPause)
     stepAt = isLast ? nil : end + Limits.scanStepPause
   }
 }

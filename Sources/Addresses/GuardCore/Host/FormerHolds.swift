@@ -22,10 +22,12 @@ struct FormerHolds {
   /// Returns whether another host has now answered for long enough to remove the fence.
   mutating func recordClaim(of address: IPAddress, at now: Instant) -> Bool {
     guard let record = records[address] else { return false }
-    let recent = record.claims.flatMap { now < $0.upperBound + Limits.claimGap ? $0 : nil }
+    let recent = record.claims.flatMap {
+      now < $0.upperBound + Limits.maxForeignAnnouncementGap ? $0 : nil
+    }
     let first = recent?.lowerBound ?? now
     records[address]?.claims = first...now
-    guard now >= first + Limits.formerHold else { return false }
+    guard now >= first + Limits.formerHolderFenceDuration else { return false }
     records[address] = nil
     return true
   }
@@ -33,6 +35,6 @@ struct FormerHolds {
   /// Forgets deleted addresses. A channel is also missing for a moment when kvnode restarts.
   mutating func retain(where hasChannel: (IPAddress) -> Bool, at now: Instant) {
     records.updateAll { if hasChannel($0) { $1.hadChannelAt = now } }
-    records.removeAll { now >= $1.hadChannelAt + Limits.formerHold }
+    records.removeAll { now >= $1.hadChannelAt + Limits.formerHolderFenceDuration }
   }
 }

@@ -123,7 +123,7 @@ struct PathProber {
       let others = known.filter {
         $0.1 != hardware[address] && !check.channel.addresses.contains($0.0)
       }
-      for (witness, mac) in others.prefix(Limits.pathWitnesses) {
+      for (witness, mac) in others.prefix(Limits.maxReferenceNeighbors) {
         hardware[witness] = mac
         check.witnesses.append((witness, link))
         watch((witness, link))
@@ -146,7 +146,9 @@ struct PathProber {
 
   /// - Parameter orRecently: lets the checks of many addresses share a gateway's reply.
   private func hasAnswered(_ neighbor: Neighbor, since: Instant, orRecently: Bool = false) -> Bool {
-    answeredAt[neighbor.address].map { $0 + (orRecently ? Limits.gatewayMemory : .zero) >= since }
+    answeredAt[neighbor.address].map {
+      $0 + (orRecently ? Limits.gatewayReplyValidity : .zero) >= since
+    }
       ?? false
   }
 

@@ -112,7 +112,7 @@ package final class InterfaceAddresses {
 
   /// Omits the addresses of other running guards, which a standby on the same host would otherwise
   /// remove as stale.
-  package func exceptOtherGuards() throws(NetworkError) -> [ConfiguredAddress] {
+  package func allExceptOtherGuards() throws(NetworkError) -> [ConfiguredAddress] {
     let entries = try all()
     let others = Set(entries.compactMap(\.owner).filter { $0 != owner && $0 != .pinned })
     let running = others.subtracting(try GuardID.dead(among: others))

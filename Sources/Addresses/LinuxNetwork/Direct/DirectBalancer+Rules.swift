@@ -120,7 +120,8 @@ extension DirectBalancer {
     batch.addRule(to: find, flow(.member(of: closing)), [.go(to: close)])
     batch.addRule(to: find, Self.finOrReset, flow(.member(of: flows)), [.go(to: close)])
     batch.addRule(
-      to: close, flow(.update(closing)), remember(for: Limits.Direct.closingCountTime), [.accept])
+      to: close, flow(.update(closing)), remember(for: Limits.Direct.closingFlowCountedDuration),
+      [.accept])
     // Reached if a set is full. Forget the flow, or the last ACK would restore its long timeout.
     batch.addRule(to: close, flow(.delete(from: flows)), [.accept])
   }

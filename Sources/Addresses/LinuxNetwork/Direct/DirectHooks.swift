@@ -43,13 +43,14 @@ struct DirectHooks {
     batch.addChain("choose", at: .input, priority: -489)
     batch.addRule(
       to: "choose", [.load(.mark), .compare(.equal, ByteOrder.host(owner.port))],
-      FenceRules.unlessCopied, NFTablesExpression.setMark(0),
-      [family.destination, .dispatch(by: Self.addresses)], comment: FenceRules.unlessCopiedComment)
+      FenceRules.unlessReloadedRule, NFTablesExpression.setMark(0),
+      [family.destination, .dispatch(by: Self.addresses)],
+      comment: FenceRules.unlessReloadedRuleComment)
     batch.addChain("send", at: .input, priority: -488)
     batch.addRule(
-      to: "send", FenceRules.unlessCopied,
+      to: "send", FenceRules.unlessReloadedRule,
       [family.destination, .load(.mark, after: family.byteCount), .dispatch(by: Self.backends)],
-      comment: FenceRules.unlessCopiedComment)
+      comment: FenceRules.unlessReloadedRuleComment)
   }
 
   private func addAdmission(in batch: inout NFTablesBatch) {
@@ -72,8 +73,8 @@ struct DirectHooks {
       isBalanced, family.matchPacket + isTooBig + [family.destination, .member(of: served)],
     ] {
       batch.addRule(
-        to: admit, match, FenceRules.unlessCopied, NFTablesExpression.setMark(owner.port),
-        comment: FenceRules.unlessCopiedComment)
+        to: admit, match, FenceRules.unlessReloadedRule, NFTablesExpression.setMark(owner.port),
+        comment: FenceRules.unlessReloadedRuleComment)
     }
     batch.addChain(drop, at: .input, priority: -487)
     batch.addRule(to: drop, isBalanced, [.drop])
@@ -129,7 +130,8 @@ struct DirectHooks {
         to: chain, isTooBig,
         [
           .load(.transport, offset: family == .v4 ? 28 : 48, count: 2),
-          .compare(.equal, balancer.port), .limit(perSecond: Limits.Direct.tooBigRate),
+          .compare(.equal, balancer.port),
+          .limit(perSecond: Limits.Direct.packetTooBigErrorsPerSecond),
           .jump(to: balancer.name(.all)),
         ])
     }

@@ -11,13 +11,13 @@ extension Limits {
     /// three retransmissions of a SYN.
     static let transientTimeout = TimeSpan.seconds(10)
     /// How long after its last packet a closing connection counts. A half-closed one may be in use.
-    static let closingCountTime = TimeSpan.seconds(1)
+    static let closingFlowCountedDuration = TimeSpan.seconds(1)
     /// The most removed backends that keep their connections: enough to replace all at once.
     static let removedBackends = 65
     /// Scans that must find no flow to a removed backend before it is forgotten. One can miss some.
     static let emptyScans = 3
     /// ICMP errors per second and load balancer. Each is copied to all backends.
-    static let tooBigRate: UInt64 = 200
+    static let packetTooBigErrorsPerSecond: UInt64 = 200
     /// Single flows looked up per step of a scan, which then takes about a millisecond.
     static let lookupsPerStep = 128
     /// The time between attempts to resolve any backend. Each sends up to three frames.

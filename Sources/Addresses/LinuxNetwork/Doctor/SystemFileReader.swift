@@ -11,7 +11,7 @@ enum SystemFileReader {
     defer { close(descriptor) }
     var bytes: [UInt8] = []
     var page = [UInt8](repeating: 0, count: Int(getpagesize()))
-    while bytes.count < Limits.hostFile {
+    while bytes.count < Limits.maxHostFileBytes {
       let count = Glibc.read(descriptor, &page, page.count)
       guard count >= 0 else { throw .system("read \(path)", errno) }
       if count == 0 { return String(decoding: bytes, as: UTF8.self) }

@@ -24,10 +24,10 @@ struct FenceRules {
   ///
   /// The kernel compares bytes, and no packet's length sorts before these. nft lists them as a
   /// little-endian number, `meta length >= 16777216`, and loads that as a numeric comparison.
-  static let unlessCopied: [NFTablesExpression] = [
+  static let unlessReloadedRule: [NFTablesExpression] = [
     .load(.length), .compare(.atLeast, [0, 0, 0, 1]),
   ]
-  static let unlessCopiedComment = "any length matches, except in a reloaded copy"
+  static let unlessReloadedRuleComment = "any length matches, except in a reloaded copy"
 
   static let loopback = ByteOrder.host(UInt16(772))  // ARPHRD_LOOPBACK
   private static let bridge = Array("bridge".utf8) + [UInt8](repeating: 0, count: 10)
@@ -222,8 +222,8 @@ struct FenceRules {
       }
       if hadLease { batch.flush(chain: chain) } else { batch.addChain(chain) }
       batch.addRule(
-        to: chain, Self.unlessCopied, [.go(to: Self.name(of: lease))],
-        comment: Self.unlessCopiedComment)
+        to: chain, Self.unlessReloadedRule, [.go(to: Self.name(of: lease))],
+        comment: Self.unlessReloadedRuleComment)
       if !hadLease { batch.add([element], to: map) }
     }
   }

@@ -32,7 +32,7 @@ package final class GuardRuleset {
   private var leases: FenceLeases
   private let renewals = RenewalSender()
   private let resets: ResetFilter
-  private var isSupportProven = false
+  private var isFenceSupportVerified = false
   private var inventories: [NFTable: NFTableInventory] = [:]
   private var blocksSYNs = false
   private var latency = NetlinkLatencyTracker()
@@ -109,7 +109,7 @@ package final class GuardRuleset {
     if replacing || fenced.isEmpty || entries.isEmpty {
       try replaceTables(fenced: newFenced, full: newFull, pinned: newPinned)
     } else {
-      try direct.removeAll(where: { !newFull.contains($0.address) }, commit: commitDirect)
+      try direct.removeAll(where: { !newFull.contains($0.address) }, commit: commitDirectModeBatch)
       // A port that changes its mode must not reach this host's own service in between.
       try setDirectBalancers(of: entries.filter { full.contains($0.address) })
       let kept = Set(wanted.lazy.map(\.id))
@@ -132,7 +132,7 @@ package final class GuardRuleset {
     try setDirectBalancers(of: entries)
     let forwarding = Dictionary(entries.map { ($0.address, $0.forwarding) }, uniquingKeysWith: +)
     try direct.removeAll(
-      where: { forwarding[$0.address]?.contains($0.rule) != true }, commit: commitDirect)
+      where: { forwarding[$0.address]?.contains($0.rule) != true }, commit: commitDirectModeBatch)
     let lifted = newPinned.subtracting(pinned)
     guard !lifted.isEmpty else { return }
     try updateSets(fenced: fenced, full: full, pinned: newPinned)
@@ -155,7 +155,7 @@ package final class GuardRuleset {
   package func restoreDirectFlows(_ flows: [FlowOverride], of address: IPAddress)
     throws(NetworkError)
   {
-    try direct.restore(flows, of: address, commit: commitDirect)
+    try direct.restore(flows, of: address, commit: commitDirectModeBatch)
   }
 
   /// Sets the addresses that accept no new TCP connections. Replacing the tables clears them.
@@ -171,14 +171,15 @@ package final class GuardRuleset {
   private func setDirectBalancers(of entries: [Entry]) throws(NetworkError) {
     for entry in entries {
       for rule in entry.forwarding where rule.isDirect {
-        try direct.set(rule, of: entry.address, commit: commitDirect)
+        try direct.set(rule, of: entry.address, commit: commitDirectModeBatch)
       }
     }
   }
 
   /// Commits a batch for direct mode. It reports `unsupported` as `refused`, because callers take
   /// `unsupported` to mean that the kernel has no fence.
-  private func commitDirect(_ batch: inout NFTablesBatch, _ operation: String) throws(NetworkError)
+  private func commitDirectModeBatch(_ batch: inout NFTablesBatch, _ operation: String)
+    throws(NetworkError)
   {
     do { try commit(&batch, operation) } catch .unsupported {
       throw .refused(operation: operation, code: EOPNOTSUPP)
@@ -197,7 +198,7 @@ package final class GuardRuleset {
       rules.addTables(in: &batch)
       rules.update(FenceRules.fenced, from: [], to: fenced.subtracting(pinned), in: &batch)
       rules.update(FenceRules.full, from: [], to: full.subtracting(pinned), in: &batch)
-    } else if !isSupportProven {
+    } else if !isFenceSupportVerified {
       // A standby has no rules, but must know whether it could fence an address.
       rules.addTables(in: &batch)
       for table in rules.tables {
@@ -210,9 +211,9 @@ package final class GuardRuleset {
     let operation = "install the nftables fence"
     do { try commit(&batch, operation) } catch .refused(_, ENOENT), .unsupported {
       // The batch refers to no existing object, so the kernel lacks a family or an expression.
-      if !fenced.isEmpty || !isSupportProven { throw .unsupported(operation) }
+      if !fenced.isEmpty || !isFenceSupportVerified { throw .unsupported(operation) }
     }
-    isSupportProven = true
+    isFenceSupportVerified = true
     monitor.state = .untouched
     (self.fenced, self.full, self.pinned) = (fenced, full, pinned)
     (balancers, leases) = ([:], FenceLeases(rules))

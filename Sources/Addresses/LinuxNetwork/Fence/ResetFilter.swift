@@ -87,8 +87,8 @@ final class ResetFilter {
         family.loadEndpoint(ofSource: false) + [source, .member(of: backends)],
       ] {
         batch.addRule(
-          to: "output", isReset, family.matchPacket, match, FenceRules.unlessCopied, [.drop],
-          comment: FenceRules.unlessCopiedComment)
+          to: "output", isReset, family.matchPacket, match, FenceRules.unlessReloadedRule, [.drop],
+          comment: FenceRules.unlessReloadedRuleComment)
       }
     }
   }

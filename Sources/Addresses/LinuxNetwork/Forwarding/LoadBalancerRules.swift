@@ -126,9 +126,9 @@ struct LoadBalancerRules: Equatable {
   private func addRejection(canReject: Bool, in batch: inout NFTablesBatch) {
     if canReject {
       batch.addRule(
-        to: chain(.toBackend), FenceRules.unlessCopied,
+        to: chain(.toBackend), FenceRules.unlessReloadedRule,
         rule.isUDP ? [.rejectAsUnreachable] : flags(Self.syn, anySet: true) + [.rejectWithReset],
-        comment: FenceRules.unlessCopiedComment)
+        comment: FenceRules.unlessReloadedRuleComment)
     }
     batch.addRule(to: chain(.toBackend), [.drop])
   }
@@ -137,13 +137,13 @@ struct LoadBalancerRules: Equatable {
     let targets = rule.targets.map { $0.address.key(port: $0.port) }
     let map = batch.addAnonymousMap(rule.buckets.map { targets[Int($0)] }, of: family.endpointType)
     batch.addRule(
-      to: chain(.toBackend), FenceRules.unlessCopied, family.matchPacket, matchProtocol,
+      to: chain(.toBackend), FenceRules.unlessReloadedRule, family.matchPacket, matchProtocol,
       [.load(.transport, offset: 2, count: 2), .compare(.equal, ByteOrder.network(rule.port))],
       BucketHash.load(for: rule, family),
       [
         .map(id: map),
         .translateDestination(family: family.netfilterNumber, addressLength: family.byteCount),
-      ], comment: FenceRules.unlessCopiedComment)
+      ], comment: FenceRules.unlessReloadedRuleComment)
   }
 
   private func addSourceChoice(in batch: inout NFTablesBatch) {

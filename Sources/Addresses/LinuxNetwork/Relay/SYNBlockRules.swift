@@ -29,7 +29,8 @@ enum SYNBlockRules {
       for chain in chains {
         batch.addRule(
           to: chain.name, isRemoteSYN, family.loadDestination, [.member(of: family.set(set))],
-          FenceRules.unlessCopied, [chain.action], comment: FenceRules.unlessCopiedComment)
+          FenceRules.unlessReloadedRule, [chain.action],
+          comment: FenceRules.unlessReloadedRuleComment)
       }
     }
   }

@@ -5,7 +5,9 @@ extension UnitGraph {
   /// Why the unit cannot be started, or why its processes cannot all be found.
   var rejection: String? {
     if let problem = root.loadProblem { return problem }
-    if Self.isSample(root.name) { return "\(managed) is a template; name one of its instances" }
+    if Self.isTemplatePlaceholder(root.name) {
+      return "\(managed) is a template; name one of its instances"
+    }
     if requiredNames.count >= Limits.units {
       return "\(root.name) involves more than \(Limits.units) units; manage a smaller part of it"
     }

@@ -42,12 +42,14 @@ package struct UnitGraph: Sendable {
     let known = zip(names, units).filter { canonical.contains($0.0) }.map(\.1)
     let root = first.isUnresolved && known.count == 1 ? known[0] : first
     let kept =
-      (root.isLoaded && !Self.isSample(root.name) ? [root] : [])
+      (root.isLoaded && !Self.isTemplatePlaceholder(root.name) ? [root] : [])
       + known.filter { !root.isLoaded || !$0.hasEnded }
     canonicalNames = SortedMap(kept.map { ($0.name, true) }).keys
     (managed, self.root, members, shown) = (names[0], root, [root], SortedMap(zip(names, units)))
     for unit in kept where !isMember(unit.name) { members.append(unit) }
-    var candidates = units.filter { Self.memberTypes.contains($0.type) && !Self.isSample($0.name) }
+    var candidates = units.filter {
+      Self.memberTypes.contains($0.type) && !Self.isTemplatePlaceholder($0.name)
+    }
     var index = 0
     while index < members.count {
       let (name, stopped) = (members[index].name, members[index].stops)
@@ -68,7 +70,7 @@ package struct UnitGraph: Sendable {
       + others.compactMap(Self.template)
       + members.filter(\.isWrapper).flatMap(\.wrapped) + members.flatMap(\.needs)
       + members.flatMap(\.sockets)
-    let needed = names.filter { $0 != root.name && !Self.isSample($0) }
+    let needed = names.filter { $0 != root.name && !Self.isTemplatePlaceholder($0) }
     return SortedMap(needed.map { ($0, true) }).keys
   }
 
@@ -76,7 +78,7 @@ package struct UnitGraph: Sendable {
   /// templates whose future instances will all be members.
   package var restrictedNames: [String] {
     let templates = shown.filter {
-      Self.isSample($1.name) && $1.stopsWith.contains(where: isMember)
+      Self.isTemplatePlaceholder($1.name) && $1.stopsWith.contains(where: isMember)
     }
     return
       (tracked.dropFirst().filter { $0["Transient"] != "yes" }.map(\.name)
@@ -120,7 +122,9 @@ package struct UnitGraph: Sendable {
   /// Quoin's own units are never restricted or killed, whatever their dependencies say.
   var tracked: [UnitProperties] { [root] + members.dropFirst().filter { !$0.isQuoin } }
 
-  static func isSample(_ name: String) -> Bool { name.drop { $0 != "@" }.hasPrefix(sample) }
+  static func isTemplatePlaceholder(_ name: String) -> Bool {
+    name.drop { $0 != "@" }.hasPrefix(sample)
+  }
 
   private static func template(of name: String) -> String? {
     guard let at = name.firstIndex(of: "@"), let dot = name.lastIndex(of: "."), at < dot else {

@@ -37,9 +37,9 @@ package final class Dialer: Sendable {
   package func keepSecretsOnLoopback() { keepsSecretsOnLoopback.store(true, ordering: .relaxed) }
 
   /// Throws if passwords and tokens must not be sent to `endpoints`.
-  package func checkSecrets(for endpoints: [Endpoint]) throws(CommandFailure) {
+  package func checkSecretsMayBeSent(for endpoints: [Endpoint]) throws(CommandFailure) {
     let configuration = ClientConfiguration(toward: endpoints, deadline: .zero, dialer: self)
-    do { try configuration.checkSecrets() } catch {
+    do { try configuration.checkSecretsMayBeSent() } catch {
       throw CommandFailure(error.message, status: .usage)
     }
   }

@@ -28,7 +28,8 @@ package struct EndpointFallback {
     let listed = endpoints.map(\.description)
     let local = local.filter { !listed.contains($0.description) }
     let members = (saved?.endpoints ?? []).filter { !listed.contains($0.description) }
-    guard !(local + members).isEmpty, identify(endpoints, Limits.vipCheck).allSatisfy(isSilence)
+    guard !(local + members).isEmpty,
+      identify(endpoints, Limits.vipCheckTimeout).allSatisfy(isSilence)
     else { return nil }
     func clusters(at endpoints: [Endpoint], within timeout: Duration) -> [(Endpoint, ClusterID)] {
       zip(endpoints, identify(endpoints, timeout)).compactMap { endpoint, reply in
@@ -37,7 +38,7 @@ package struct EndpointFallback {
     }
     if let node = clusters(at: local, within: Limits.probeTimeout).first { return [node.0] }
     // A saved address may belong to another cluster by now, which must get no credentials.
-    let confirmed = clusters(at: members, within: Limits.vipCheck)
+    let confirmed = clusters(at: members, within: Limits.vipCheckTimeout)
       .filter { $0.1.fullName == saved?.cluster }.map(\.0)
     return confirmed.isEmpty ? nil : confirmed
   }

@@ -50,7 +50,7 @@ package struct VIPHolderCheck {
     guard !vips.isEmpty else { return endpoints }
     var probes: [Endpoint: EventLoopFuture<ClusterID?>] = [:]
     for endpoint in endpoints {
-      probes[endpoint] = dialer.client(endpoint, within: Limits.vipCheck).identifyCluster()
+      probes[endpoint] = dialer.client(endpoint, within: Limits.vipCheckTimeout).identifyCluster()
     }
     return try select(warn: warn) { try? probes[$0]?.wait() }
   }

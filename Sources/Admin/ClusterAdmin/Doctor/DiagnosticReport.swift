@@ -14,7 +14,7 @@ package struct DiagnosticReport {
 
   /// Text that precedes a key, a key prefix or a backend check's path, which must be redacted.
   /// Prefixes and check paths of backends appear only in the status of release 0.4.0.
-  private static let keyIntroductions = [
+  private static let redactionMarkers = [
     #""backend_prefix":""#, #""backend_check":"/"#, #""the key "#, #"{prefix=""#, #"{prefix_b64=""#,
     "reports that '", "the largest prefix is '",
   ]
@@ -107,7 +107,7 @@ package struct DiagnosticReport {
       guard !isHidden || byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "\"") && !isEscaped
       else { continue }
       result.append(byte)
-      isHidden = keyIntroductions.contains {
+      isHidden = redactionMarkers.contains {
         $0.utf8.last == byte && result.suffix($0.utf8.count).elementsEqual($0.utf8)
       }
       if isHidden { result += "REDACTED".utf8 }

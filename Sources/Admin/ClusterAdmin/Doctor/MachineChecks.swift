@@ -34,7 +34,7 @@ package struct MachineChecks {
     let node = BasicNodeConfiguration(0, on: host)
     var directory = FilePath(data ?? "/var/lib/quoin")
     while FileKind.of(directory.string) == .missing, directory.removeLastComponent() {}
-    var checks = await stoppedChecks(of: node, data: directory.isEmpty ? "." : directory.string)
+    var checks = await stoppedNodeChecks(of: node, data: directory.isEmpty ? "." : directory.string)
     checks += await firewall(for: node) + holding(vip, on: interface) + clock()
     if !SystemdController.isPresent {
       checks.append(.note("systemd", "does not run systemd, which kvctl setup needs"))
@@ -88,7 +88,7 @@ package struct MachineChecks {
     let evidence = last.map { "; its last message is: \($0)" } ?? ""
     checks.append(HostCheck("process", "is not running\(evidence)", failure: .nodeStopped))
     guard let basics = node.basics, let data = node.data else { return checks }
-    return await checks + stoppedChecks(of: basics, data: data)
+    return await checks + stoppedNodeChecks(of: basics, data: data)
   }
 
   private func validation(of node: MachineNode, isRunning: Bool) async throws(CommandFailure)
@@ -107,7 +107,8 @@ package struct MachineChecks {
   }
 
   /// Checks a stopped node's ports, disk and conntrack settings. A running node does so itself.
-  private func stoppedChecks(of node: BasicNodeConfiguration, data: String) async -> [HostCheck] {
+  private func stoppedNodeChecks(of node: BasicNodeConfiguration, data: String) async -> [HostCheck]
+  {
     var checks = HostSettings.connectionTracking
     for address in [node.client, node.peer] {
       let resolved = try? SocketAddress.makeAddressResolvingHost(address.host, port: 0)

@@ -19,7 +19,8 @@ extension MergedClusterStatus {
     func unchecked(_ cause: String) -> [HostCheck] {
       [HostCheck("host", "was not checked: \(cause)", failure: .notChecked)]
     }
-    guard let endpoint = await endpoint(of: node.id, within: Limits.hostLookup, dialer: dialer)
+    guard
+      let endpoint = await endpoint(of: node.id, within: Limits.nodeIdentifyTimeout, dialer: dialer)
     else { return unchecked("kvctl does not reach it at \(node.clientAddress)") }
     let client = dialer.client(endpoint, within: Limits.hostChecks)
     defer { client.close() }

@@ -9,7 +9,7 @@ package enum SystemdController {
   /// The Unix user that kvnode's systemd unit runs as.
   static let user = "quoin"
   /// The directories that kvnode's systemd unit may write to without a drop-in file.
-  private static let usualDirectories = ["/var/lib/quoin", InstalledNode.backups]
+  private static let defaultWritableDirectories = ["/var/lib/quoin", InstalledNode.backups]
   static let dropIn = "/etc/systemd/system/\(unit).d/50-directories.conf"
 
   /// Whether systemd is running, by the same test as sd_booted(3).
@@ -21,7 +21,7 @@ package enum SystemdController {
     _ directories: [String], in transaction: NodeSetupUndoLog
   ) async throws(CommandFailure) {
     let paths = directories.filter { path in
-      !usualDirectories.contains { path == $0 || path.hasPrefix($0 + "/") }
+      !defaultWritableDirectories.contains { path == $0 || path.hasPrefix($0 + "/") }
     }.joined(separator: " ")
     guard !paths.isEmpty || access(dropIn, F_OK) == 0 else { return }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in

@@ -63,7 +63,7 @@ package final class RestartTurn {
     async throws(CommandFailure)
   {
     (node, self.monitor) = (NodeID(local.id), monitor)
-    client = try local.adminClient(within: Limits.turnRequest, dialer: dialer)
+    client = try local.adminClient(within: Limits.restartLockRequestTimeout, dialer: dialer)
     file = await TurnFile(at: path)
     guard file == nil else { return }
     warn("cannot create \(path), so the next node may have to wait until this turn expires")
@@ -78,7 +78,8 @@ package final class RestartTurn {
     let end = ContinuousClock.now + wait
     var (blockedSince, unavailableSince) = (ContinuousClock.now, ContinuousClock.now)
     // Restarts that began together must not all give up at the same moment.
-    let limit = policy == .proceed ? end + Limits.turnStagger * Int(node.number % 6) : end
+    let limit =
+      policy == .proceed ? end + Limits.restartDeadlineStagger * Int(node.number % 6) : end
     while !isWaived, policy != .proceed || file?.isWaived != true, await isWanted() {
       guard !monitor.isInterrupted else { throw CommandFailure("interrupted", status: .negative) }
       // Even when ignoring obstacles, try to get the lock, so that nodes restart one at a time.
@@ -94,9 +95,10 @@ package final class RestartTurn {
         (reason, blockedSince, unavailableSince) = (holder, .now, .now)
       case .blocked(let obstacle):
         (reason, unavailableSince) = (obstacle, .now)
-        isOver = isOver || policy == .fail && .now >= blockedSince + Limits.turnObstacle
+        isOver = isOver || policy == .fail && .now >= blockedSince + Limits.restartBlockedTimeout
       case .unavailable(let cause, let isFinal):
-        guard !isFinal, policy != .force, .now < unavailableSince + Limits.turnWithoutQuorum
+        guard !isFinal, policy != .force,
+          .now < unavailableSince + Limits.restartLockUnavailableTimeout
         else { return waive("cannot take a turn: \(cause)", policy) }
         (reason, blockedSince) = (cause, .now)
       }
@@ -109,7 +111,7 @@ package final class RestartTurn {
           status: .negative)
       }
       if warned.insert(reason).inserted { monitor.warn("waiting to restart: \(reason)") }
-      try? await Task.sleep(for: Limits.turnPollInterval)
+      try? await Task.sleep(for: Limits.restartLockPollInterval)
     }
   }
 
@@ -126,7 +128,7 @@ package final class RestartTurn {
   package func giveBack() async -> String? {
     defer { lease = nil }
     guard file?.leave() != false else { return nil }
-    let end = ContinuousClock.now + Limits.turnRecovery
+    let end = ContinuousClock.now + Limits.restartCatchUpTimeout
     var readiness = MaintenanceReadiness(of: node)
     var obstacle: String?
     var standbyDeadline: ContinuousClock.Instant?
@@ -139,7 +141,9 @@ package final class RestartTurn {
         let unable = check.status.nodes.first { $0.id == node }?.condition(.vipUnable)
         obstacle = pending ?? unable?.message
         // The node may never have been able to hold the VIP, so that wait is short.
-        if readiness.isSettled { standbyDeadline = standbyDeadline ?? .now + Limits.turnStandby }
+        if readiness.isSettled {
+          standbyDeadline = standbyDeadline ?? .now + Limits.restartStandbyTimeout
+        }
         if isShuttingDown == nil {
           obstacle = "systemctl is-system-running does not say whether this machine is going down"
         } else if readiness.isSettled, unable == nil || .now >= standbyDeadline ?? end {
@@ -154,7 +158,7 @@ package final class RestartTurn {
         file?.remove()
         return obstacle ?? "interrupted"
       }
-      try? await Task.sleep(for: Limits.turnPollInterval)
+      try? await Task.sleep(for: Limits.restartLockPollInterval)
     }
     file?.remove()
     return nil
@@ -168,7 +172,7 @@ package final class RestartTurn {
         return .busy("node \(other.number) has the turn")
       }
       guard case .granted = result, lease == nil else { return result }
-      let request = LockRequest(timeToLive: Limits.turnLifetime)
+      let request = LockRequest(timeToLive: Limits.restartLockTTL)
       lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
       // The previous holder may have stopped its node since the first check.
       result = try await judge(insisting: insisting)
@@ -189,14 +193,15 @@ package final class RestartTurn {
       let others = status.nodes.filter { $0.id != node }.compactMap { Endpoint($0.clientAddress) }
       client = KeyValueClient(
         ClientConfiguration(
-          toward: client.configuration.endpoints + others, deadline: Limits.turnRequest,
+          toward: client.configuration.endpoints + others,
+          deadline: Limits.restartLockRequestTimeout,
           dialer: dialer))
       knowsMembers = true
     }
     let check = StopCheck(status)
     let earlier = commit ?? .zero
     commit = status.nodes.map(\.commitIndex).max()
-    guard check.assessment.quorum.isLed else {
+    guard check.assessment.quorum.hasLeaderAndQuorum else {
       let isExcluded = [.notMember, .superseded].contains(check.assessment.verdict)
       return .unavailable(check.leadershipObstacle, isFinal: isExcluded)
     }

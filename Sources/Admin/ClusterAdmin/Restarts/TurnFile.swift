@@ -28,7 +28,7 @@ final class TurnFile {
         return
       }
       close(descriptor)
-      try? await Task.sleep(for: Limits.turnPollInterval)
+      try? await Task.sleep(for: Limits.restartLockPollInterval)
     }
   }
 

@@ -22,7 +22,7 @@ package enum ForcedPinSelection {
     let probes = silent.map { node in
       Task {
         guard let endpoint = Endpoint(node.clientAddress) else { return false }
-        let client = Dialer().client(endpoint, within: Limits.hostLookup)
+        let client = Dialer().client(endpoint, within: Limits.nodeIdentifyTimeout)
         return await client.detectNode(at: endpoint) != nil
       }
     }

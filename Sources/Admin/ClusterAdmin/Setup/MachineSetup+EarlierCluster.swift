@@ -13,7 +13,7 @@ internal import WriteAheadLog
 extension MachineSetup {
   /// Throws if this setup would create a second cluster without the operator's consent. With
   /// `--founders` the node may still rejoin, so `permitFounding` withholds its permit instead.
-  func checkConsentToFound() throws(CommandFailure) {
+  func checkMayCreateCluster() throws(CommandFailure) {
     if let existing, options.isReset {
       throw CommandFailure(
         "this machine is node \(existing.id), and --reset founds a cluster only on a machine "
@@ -57,7 +57,8 @@ extension MachineSetup {
     monitor.update(share: nil, "checking that no other cluster runs")
     defer { monitor.clear() }
     async let occupant = VIPOccupant.find(at: vips)
-    let caller = try await PeerPortListener.firstCaller(at: peer, within: Limits.peerCallWindow)
+    let caller = try await PeerPortListener.firstConnectingPeer(
+      at: peer, within: Limits.peerConnectionWindow)
     let verb = options.isRestore ? "restore" : "create"
     if let found = await occupant {
       guard onlyWarns else {

@@ -131,7 +131,7 @@ extension MachineSetup {
     while try await waitForResponse().cluster == nil {
       monitor.update(share: nil, "waiting for the other founders")
       try transaction.checkIsNotInterrupted()
-      if .now >= began + Limits.absentFounder {
+      if .now >= began + Limits.absentFounderTimeout {
         var (absent, areEmpty) = ([String](), true)
         for endpoint in others.configuration.endpoints {
           switch await others.probe(endpoint) {

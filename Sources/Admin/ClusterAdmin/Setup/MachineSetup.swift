@@ -130,7 +130,7 @@ package struct MachineSetup {
     _ = try configuration.revised(with: file(1).values + chosen)
     if let record, existing == nil { try? probingDialer.encrypt(asStartingNodeIn: record.data) }
     hasReplacedFounder = try await replacesWaitingFounder()
-    if !options.isJoin { try checkConsentToFound() }
+    if !options.isJoin { try checkMayCreateCluster() }
     if !hasReplacedFounder { try await checkMachine() }
   }
 

@@ -8,7 +8,8 @@ internal import NetworkTypes
 /// second, even while they have no leader and nobody holds their VIP.
 enum PeerPortListener {
   /// Listens for `window`, and returns the address of the first node that connects. Sends nothing.
-  static func firstCaller(at peer: HostPort, within window: Duration) async throws(CommandFailure)
+  static func firstConnectingPeer(at peer: HostPort, within window: Duration)
+    async throws(CommandFailure)
     -> String?
   {
     let loop = MultiThreadedEventLoopGroup.singleton.next()

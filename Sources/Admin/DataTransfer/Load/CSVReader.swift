@@ -17,7 +17,7 @@ struct CSVReader: RecordReader {
   private var width: (cells: Int, named: Int)?
   private(set) var header: [Bytes]?
   private var row: CSVRow?
-  private(set) var openLines = 0
+  private(set) var unfinishedRecordLines = 0
   /// Whether the input contains a backslash, which is literal in CSV but starts an escape in TSV.
   private(set) var hasBackslash = false
 
@@ -34,10 +34,10 @@ struct CSVReader: RecordReader {
     self.row = nil
     guard try row.read(line, end: end.bytes) else {
       self.row = row
-      openLines += 1
+      unfinishedRecordLines += 1
       return nil
     }
-    openLines = 0
+    unfinishedRecordLines = 0
     return row.isEmpty ? nil : try record(row.cells.map(content))
   }
 

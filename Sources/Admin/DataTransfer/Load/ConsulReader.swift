@@ -7,7 +7,7 @@ struct ConsulReader: RecordReader {
   /// The parser's position relative to the JSON array that encloses the records.
   private enum ParserState { case outside, afterOpening, afterRecord, afterComma }
 
-  let openLines = 0
+  let unfinishedRecordLines = 0
   private(set) var warning: String?
   private var position = ParserState.outside
   private var object: [UInt8] = []

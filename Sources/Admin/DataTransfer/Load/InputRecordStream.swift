@@ -89,7 +89,7 @@ package struct InputRecordStream: ~Copyable {
         throw failure(error.reason)
       }
     }
-    if let open = reader?.openLines, open > 0 {
+    if let open = reader?.unfinishedRecordLines, open > 0 {
       throw failure(RecordParseError.unclosed.reason, line: lines.lines + 1 - open)
     }
     do throws(RecordParseError) { try reader?.finish() } catch { throw failure(error.reason) }
@@ -104,7 +104,7 @@ package struct InputRecordStream: ~Copyable {
   }
 
   private func checkIsData(_ record: LoadRecord) throws(RecordParseError) {
-    guard !isJSON, !options.loadsAllRows, let other = record.otherReading(under: reader?.header)
+    guard !isJSON, !options.loadsAllRows, let other = record.nonDataRowKind(under: reader?.header)
     else { return }
     throw RecordParseError(
       "the row \(WriteBatch.KeyWrite.quoted(record.key)) looks like \(other): remove it and any "
@@ -122,7 +122,7 @@ package struct InputRecordStream: ~Copyable {
       throw .invalidUTF8(line)
     }
     let isBlank = line.allSatisfy { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
-    guard !isBlank || reader?.openLines != 0 else { return nil }
+    guard !isBlank || reader?.unfinishedRecordLines != 0 else { return nil }
     return try reader?.read(line, end: lines.end)
   }
 

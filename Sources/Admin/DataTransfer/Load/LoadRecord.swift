@@ -13,7 +13,7 @@ struct LoadRecord: Equatable, Sendable {
   /// Describes what kind of non-data row this looks like, such as "a total". Nil if it is just
   /// data.
   /// - Parameter header: The cells of the table's header row, if it has one.
-  func otherReading(under header: [Bytes]?) -> String? {
+  func nonDataRowKind(under header: [Bytes]?) -> String? {
     if key.starts(with: "\u{FEFF}".utf8) { return "the start of another file" }
     if key.starts(with: "# ".utf8) { return "a comment" }
     if let header, header == [key, value] || number == 0 && resemblesHeader { return "a header" }

@@ -4,7 +4,7 @@ internal import JSONText
 /// Parses one JSON object per line with the fields `key` and `value`, or `key_b64` and `value_b64`
 /// for binary data, and `lease` from an export. Other fields are ignored.
 struct NDJSONReader: RecordReader {
-  let openLines = 0
+  let unfinishedRecordLines = 0
   /// Whether the user specified this format. If not, records that look like Consul's are rejected
   /// as ambiguous.
   private let isDeclared: Bool

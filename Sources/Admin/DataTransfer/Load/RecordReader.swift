@@ -11,7 +11,7 @@ protocol RecordReader {
   ) throws(RecordParseError) -> (key: Bytes, value: Bytes)?
 
   /// The number of lines read so far that belong to a record that has not ended yet.
-  var openLines: Int { get }
+  var unfinishedRecordLines: Int { get }
 
   /// The key and value cells of the header row that was skipped, if any.
   var header: [Bytes]? { get }

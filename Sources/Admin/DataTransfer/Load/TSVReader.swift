@@ -18,7 +18,7 @@ struct TSVReader: RecordReader {
   private static let backslash = UInt8(ascii: "\\")
   private static let quote = UInt8(ascii: "\"")
 
-  let openLines = 0
+  let unfinishedRecordLines = 0
   private let confidence: FormatConfidence
   private var skipsHeader: Bool
   /// Whether to treat an unclosed quotation mark as a sign that the input is CSV with a multiline
@@ -61,7 +61,7 @@ struct TSVReader: RecordReader {
     }
     guard tab > line.startIndex else { throw .emptyKey }
     if confidence != .declared {
-      try checkHasOneReading(key: line[..<tab], value: line[(tab + 1)...])
+      try checkIsUnambiguous(key: line[..<tab], value: line[(tab + 1)...])
     }
     do throws(EscapedText.InvalidEscapeError) {
       return (try EscapedText.parse(line[..<tab]), try EscapedText.parse(line[(tab + 1)...]))
@@ -73,7 +73,7 @@ struct TSVReader: RecordReader {
   }
 
   /// Throws if the line means different things as TSV and as a spreadsheet export without escapes.
-  private func checkHasOneReading(key: Bytes, value: Bytes) throws(RecordParseError) {
+  private func checkIsUnambiguous(key: Bytes, value: Bytes) throws(RecordParseError) {
     guard value.indexOfByte(of: Self.tab) == nil else {
       throw RecordParseError(
         "the line has more than one tab: pass --format tsv if the others belong to the value, or "

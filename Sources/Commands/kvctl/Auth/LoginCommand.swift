@@ -84,7 +84,7 @@ struct LoginCommand: AsyncParsableCommand {
     let context = try await newContext()
     let resolver = try ClusterResolver(connection.endpoints, connection.access, new: context)
     let endpoints = try resolver.endpoints(dialer: dialer)
-    try dialer.checkSecrets(for: endpoints)
+    try dialer.checkSecretsMayBeSent(for: endpoints)
     let (name, password) = try CredentialResolver.nameAndPassword(
       connection.access.user ?? user ?? "root")
     let usable = try context == nil ? resolver.usable(endpoints, dialer: dialer) : endpoints

@@ -109,7 +109,7 @@ struct DoctorCommand: AsyncParsableCommand {
       cluster.nodes.removeAll { !endpoints.contains(where: $0.mayListen) }
     }
     // This machine's node is down, or cannot verify a saved token without a quorum.
-    if cluster.failure?.status == .unavailable, !connection.access.namesIdentity,
+    if cluster.failure?.status == .unavailable, !connection.access.hasExplicitIdentity,
       let access = cluster.nodes.lazy.compactMap({ $0.memberAccess() }).first
     {
       var member = Subject(endpoints: access.endpoints, dialer: access.dialer, nodes: cluster.nodes)

@@ -97,7 +97,7 @@ struct ImportCommand: AsyncParsableCommand {
     if etcdUser != nil, fromEtcd?.hasPrefix("http://") == false {
       let plain = Dialer()
       plain.keepSecretsOnLoopback()
-      try plain.checkSecrets(for: [source])
+      try plain.checkSecretsMayBeSent(for: [source])
     }
     let login = try etcdUser.map { text in
       // Do not read the etcd password from $QUOIN_PASSWORD_FILE, which holds the password for the

@@ -78,7 +78,7 @@ struct ClusterResolver {
     let token = user == nil ? try LoginTokenFile.token(for: found) : nil
     // Check that credentials may be sent to these endpoints before prompting for a password.
     if user != nil || token != nil {
-      try dialer.checkSecrets(for: found)
+      try dialer.checkSecretsMayBeSent(for: found)
     }
     dialer.credentials.current = try CredentialResolver.credentials(user, found)
     dialer.credentials.setSource { CredentialResolver.reloaded(user, found) }

@@ -45,7 +45,7 @@ struct TLSAndAuthOptions: ParsableArguments {
   }
 
   /// Whether the operator has chosen a user or a certificate.
-  var namesIdentity: Bool {
+  var hasExplicitIdentity: Bool {
     let variable = Environment.current.lookUp
     return (user ?? certificateFile ?? variable("QUOIN_USER") ?? variable("QUOIN_CERT")) != nil
   }
@@ -85,7 +85,7 @@ struct TLSAndAuthOptions: ParsableArguments {
   /// saved token would not do in an outage: it may have expired, or need a leader to be verified.
   /// - Returns: nil if the operator has named an identity, or the CA's key is not readable.
   func rootDialer(for node: Endpoint) -> Dialer? {
-    guard !namesIdentity else { return nil }
+    guard !hasExplicitIdentity else { return nil }
     let dialer = Dialer()
     dialer.encrypt(asLocalNodeAt: [node])
     return dialer.hasClientCertificate ? dialer : nil

@@ -25,7 +25,7 @@ extension RecoveryPlan {
     json.member("repaired", UInt64(repairs.count))
     json.name("lost_from")
     if let firstLost { json.write(firstLost, time: nil) } else { json.null() }
-    json.member("may_lose_acknowledged", mayLoseMore)
+    json.member("may_lose_acknowledged", mayLoseAcknowledgedWrites)
     json.member("has_quorum", hasQuorum)
     json.name("voters")
     json.write(membership.voters)

@@ -123,7 +123,7 @@ extension RecoveryPlan {
           "lost       \(NumberFormat.grouped(count)) entries starting at "
             + "\(Self.describe(firstLost)): no directory has an intact copy of that entry", .red))
     }
-    if mayLoseMore {
+    if mayLoseAcknowledgedWrites {
       let reason =
         absentVoters == lostVoters
         ? "could form a quorum without these nodes"

@@ -107,7 +107,7 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
     let plan = try RestorePlan(
       source.descriptor, list.endpoints, id, as: newCluster ? .new : .later(epoch: epoch))
     var restorer = try SnapshotRestorer(source, plan, id)
-    let besideOriginal = try await isBesideOriginal(source.descriptor)
+    let besideOriginal = try await isOriginalClusterRunning(source.descriptor)
     restorer.isCopy = newCluster || besideOriginal
     let choice: RestoreSecurity.Choice? =
       try ca.map { .ca(try .load(from: $0)) } ?? (plain ? .plain : secure ? .newCA : nil)
@@ -165,7 +165,7 @@ struct SnapshotRestoreCommand: AsyncParsableCommand {
 
   /// Warns if members of the original cluster are still running. This is not an error, because this
   /// command starts no node and replaces no data.
-  private func isBesideOriginal(_ snapshot: SnapshotDescriptor) async throws -> Bool {
+  private func isOriginalClusterRunning(_ snapshot: SnapshotDescriptor) async throws -> Bool {
     // Probe only when restoring the first member, and pass the result on in the restore ID. A later
     // probe could mistake that restored member for a node of the original cluster.
     if let restoreId { return restoreId.hasSuffix(Self.copySuffix) }

@@ -33,13 +33,13 @@ struct StatusScreen {
       + (warnings.isEmpty ? [] : [""] + warnings)
   }
 
-  /// Formats `problems`, with at most `Limits.statusAddresses` about service addresses. Omits a
-  /// lost quorum, which the health line already shows.
+  /// Formats `problems`, with at most `Limits.maxAddressesInStatus` about service addresses. Omits
+  /// a lost quorum, which the health line already shows.
   private func listed(_ problems: [ClusterAssessment.Problem]) -> [String] {
     let general = problems.filter { $0.address == nil && $0.code != .noQuorum }
     let addresses = problems.filter { $0.address != nil }
-    let rest = addresses.count - Limits.statusAddresses
-    return (general + addresses.prefix(Limits.statusAddresses)).map {
+    let rest = addresses.count - Limits.maxAddressesInStatus
+    return (general + addresses.prefix(Limits.maxAddressesInStatus)).map {
       ControlCharacterEscaper.escape($0.description)
     } + (rest > 0 ? ["and \(rest) more: see kvctl address ls"] : [])
   }
@@ -79,7 +79,8 @@ struct StatusScreen {
   /// than expected for its number of working voters. It is omitted during joint consensus,
   /// because the membership change itself can lower the fault tolerance.
   private var laggingNote: String {
-    guard assessment.quorum.isLed, !status.nodes.contains(where: { $0.memberStatus == .leaving })
+    guard assessment.quorum.hasLeaderAndQuorum,
+      !status.nodes.contains(where: { $0.memberStatus == .leaving })
     else {
       return ""
     }
@@ -129,8 +130,8 @@ struct StatusScreen {
     guard let addresses = status.addresses else { return [] }
     let served = addresses.filter { $0.state == .serving }
     guard !served.isEmpty else { return [] }
-    let names = served.prefix(Limits.statusAddresses).map(\.name).joined(separator: ", ")
-    let more = served.count > Limits.statusAddresses ? ", ..." : ""
+    let names = served.prefix(Limits.maxAddressesInStatus).map(\.name).joined(separator: ", ")
+    let more = served.count > Limits.maxAddressesInStatus ? ", ..." : ""
     return ["services \(served.count) of \(addresses.count) up: \(names)\(more)"]
   }
 

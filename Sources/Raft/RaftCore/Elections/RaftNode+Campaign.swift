@@ -85,8 +85,8 @@ extension RaftNode {
     guard durable == ballot else { return }
     durableHardState = durable
     guard let vote = durable.vote, leader == nil else { return }
-    let syncTime = min(now.since(hardStateChangedAt), Limits.slowestSync * 2)
-    awaitsVotersUntil = now + syncTime
+    let syncTime = min(now.since(hardStateChangedAt), Limits.maxExpectedSyncTime * 2)
+    ignoresPreVotesUntil = now + syncTime
     if case .candidate(var campaign) = role, vote == id {
       campaign.votes[id] = true
       campaign.deadline = retryDeadline() + syncTime

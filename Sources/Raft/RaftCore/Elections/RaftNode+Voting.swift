@@ -25,7 +25,7 @@ extension RaftNode {
   mutating func handlePreVote(_ request: VoteRequest, from candidate: NodeID) {
     // Ignore pre-votes while other voters may still be syncing their votes, because a new election
     // would depose the winner. If the sender has an entry of this term, that election is over.
-    let awaitsVoters = now < awaitsVotersUntil && request.lastLog.term < term
+    let awaitsVoters = now < ignoresPreVotesUntil && request.lastLog.term < term
     guard !isSavingHardState, !awaitsVoters else { return }
     let granted =
       mayVote && now >= earliestVoteTime && !hasActiveLeader && !hasVotePromise

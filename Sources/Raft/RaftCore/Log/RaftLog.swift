@@ -125,7 +125,7 @@ public struct RaftLog: Hashable, Sendable {
   mutating func evict(through index: LogIndex, keep: Int) {
     let end = min(index, durable)
     guard end > base.index else { return }
-    slots.evict(before: offset(of: end) + 1, keep: keep, maxCount: Limits.freedEachStep)
+    slots.evict(before: offset(of: end) + 1, keep: keep, maxCount: Limits.maxEntriesFreedPerStep)
   }
 
   /// Appends entries and returns the write that makes them durable.
@@ -212,7 +212,7 @@ public struct RaftLog: Hashable, Sendable {
 
   /// Frees the memory of a limited number of compacted entries. Freeing them all at once would
   /// stall the node.
-  mutating func freeDropped() { slots.freeDropped(Limits.freedEachStep) }
+  mutating func freeDropped() { slots.freeDropped(Limits.maxEntriesFreedPerStep) }
 
   /// The number of dropped entries whose memory has not been freed yet.
   var unfreedCount: Int { slots.unfreedCount }

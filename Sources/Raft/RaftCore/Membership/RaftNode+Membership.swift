@@ -76,7 +76,7 @@ extension RaftNode {
     if membership.isJoint { return reconfigure(membership.leavingJoint) }
     for (peer, disk) in changedDisks {
       if let next = membership.replacingDisk(peer, on: disk) {
-        if mayStep(to: next, for: peer) { reconfigure(next) }
+        if mayAppendConfiguration(to: next, for: peer) { reconfigure(next) }
         return
       }
       // The peer's new disk is now in the configuration, or the peer is no longer a member. Remove
@@ -89,14 +89,14 @@ extension RaftNode {
       let next =
         probe(for: member.id) == nil
         ? evaluateCatchUp(member, in: membership) : membership.promoting(member.id)
-      if let next, mayStep(to: next, for: member.id) { return reconfigure(next) }
+      if let next, mayAppendConfiguration(to: next, for: member.id) { return reconfigure(next) }
     }
   }
 
   /// Returns whether the leader may now append `next`, a configuration that continues a membership
   /// change automatically. If a liveness probe must pass first, this starts the probe, and the
   /// caller tries again later.
-  private mutating func mayStep(to next: Membership, for member: NodeID) -> Bool {
+  private mutating func mayAppendConfiguration(to next: Membership, for member: NodeID) -> Bool {
     guard needsProbe(next) else { return true }
     if let probe = probe(for: member) {
       return hasLiveQuorum(next, by: probe) && !deferOwnRemoval(by: next)

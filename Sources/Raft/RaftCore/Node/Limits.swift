@@ -25,7 +25,7 @@ public struct Limits: Hashable, Sendable {
   public var uncommittedBytes = 64 << 20
   /// Bytes beyond `uncommittedBytes` that only small proposals may use, so that a flood of large
   /// ones does not make lease renewals and locks fail.
-  package var uncommittedReserve = 0
+  package var smallProposalReserveBytes = 0
   static let smallProposalBytes = 4 << 10
   /// Maximum bytes of entries retained before the latest snapshot, so that a slightly lagging
   /// follower can catch up from the log.
@@ -51,16 +51,16 @@ public struct Limits: Hashable, Sendable {
   /// Each call to `RaftNode.step` frees at most this many compacted entries, and evicts at most
   /// this many entries from memory. The freeing and the eviction take about 100 µs each. Even on an
   /// idle node, heartbeats cause enough calls to free 20,000 entries per second.
-  static let freedEachStep = 1024
+  static let maxEntriesFreedPerStep = 1024
 
   /// The longest sync that elections and leadership transfers allow for. Writes pause during both,
   /// so their deadlines must stay bounded.
-  static let slowestSync = TimeSpan.seconds(2)
+  static let maxExpectedSyncTime = TimeSpan.seconds(2)
   /// How long a leader may commit nothing before it looks for a failed disk. An entry can wait for
   /// two of the slowest syncs: the one in progress, and its own.
-  static let commitStall = TimeSpan.seconds(5)
+  static let commitStallTimeout = TimeSpan.seconds(5)
   /// How long a resigned leader refrains from campaigning. The other voters may need four times
-  /// `slowestSync` to elect a successor.
+  /// `maxExpectedSyncTime` to elect a successor.
   static let resignation = TimeSpan.seconds(10)
 
   public init() {}

@@ -15,7 +15,8 @@ extension RaftNode {
     case .preCandidate(let campaign), .candidate(let campaign):
       // The election timer starts only once the vote is durable. Return a finite time until then,
       // because callers may advance their clock to this deadline.
-      return campaign.deadline == .distantFuture ? now + Limits.commitStall : campaign.deadline
+      return campaign.deadline == .distantFuture
+        ? now + Limits.commitStallTimeout : campaign.deadline
     case .leader(let leadership):
       return min(leadership.heartbeatDue(settings), leadership.transfer.deadline)
     }

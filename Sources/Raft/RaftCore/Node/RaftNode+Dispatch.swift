@@ -132,7 +132,7 @@ extension RaftNode {
     if newTerm > term { setHardState(newTerm, vote: nil) }
     timedOutElection = nil
     if leader != nil {
-      (hardStateChangedAt, awaitsVotersUntil, resignedUntil) = (.distantFuture, now, now)
+      (hardStateChangedAt, ignoresPreVotesUntil, resignedUntil) = (.distantFuture, now, now)
     }
     role = .follower(Follower(leader: leader, deadline: nextElectionDeadline()))
   }

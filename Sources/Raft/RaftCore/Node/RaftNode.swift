@@ -50,7 +50,7 @@ public struct RaftNode: Hashable, Sendable {
   var hardStateChangedAt = Instant(nanoseconds: 0)
   /// After a slow sync of its vote, a node ignores pre-votes until this time, unless it follows a
   /// leader first. The other voters' syncs may take longer still.
-  var awaitsVotersUntil = Instant(nanoseconds: 0)
+  var ignoresPreVotesUntil = Instant(nanoseconds: 0)
   /// A leader that has resigned starts no election before this time, unless it follows another
   /// leader first.
   var resignedUntil = Instant(nanoseconds: 0)

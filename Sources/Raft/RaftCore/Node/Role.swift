@@ -131,7 +131,7 @@ public struct LeaderState: Hashable, Sendable {
 
 extension Role {
   /// The index of the configuration that the leader's progress map reflects.
-  var followedConfiguration: LogIndex? {
+  var progressConfigurationIndex: LogIndex? {
     if case .leader(let leadership) = self { leadership.configuration } else { nil }
   }
 

@@ -22,7 +22,7 @@ package struct HeartbeatRounds: Hashable, Sendable {
   // ones for slow followers.
   private var recentRounds: [SentRound] = []
   private static let openLimit = 1024
-  private static let lateLimit: UInt64 = 64
+  private static let retainedConfirmedRounds: UInt64 = 64
 
   init(at now: Instant) { confirmedSentAt = now }
 
@@ -49,7 +49,7 @@ package struct HeartbeatRounds: Hashable, Sendable {
       round <= newest, "HeartbeatRounds: round \(round) was never sent (newest \(newest))")
     confirmed = round
     if let sent = sentAt(round) { confirmedSentAt = max(confirmedSentAt, sent) }
-    let late = recentRounds.prefix { $0.round + Self.lateLimit < round }
+    let late = recentRounds.prefix { $0.round + Self.retainedConfirmedRounds < round }
     recentRounds.removeFirst(late.count)
   }
 }

@@ -34,9 +34,9 @@ package struct Progress: Hashable, Sendable {
     package var bytes = 0
     /// When the follower last made progress or was checked for loss, or the pipeline was last
     /// empty.
-    package var movedAt: Instant
+    package var lastProgressOrCheckAt: Instant
     /// Whether the leader has checked for lost appends since the follower last made progress.
-    var isInDoubt = false
+    var isCheckingForLoss = false
   }
 
   /// A snapshot being sent to a follower that needs compacted entries or has lost its state.
@@ -112,7 +112,7 @@ package struct Progress: Hashable, Sendable {
   }
 
   /// Whether the follower can advance only once the leader has read from its own disk.
-  var needsLeadersDisk: Bool {
+  var isWaitingForLeaderDiskRead: Bool {
     if case .requested = readCache {
       true
     } else if case .snapshotting = flow {
@@ -130,13 +130,13 @@ package struct Progress: Hashable, Sendable {
     acknowledged = max(acknowledged, index)
     if case .probing = flow { match = index } else { match = max(match, index) }
     switch flow {
-    case .probing: flow = .replicating(Pipeline(next: match.next, movedAt: now))
+    case .probing: flow = .replicating(Pipeline(next: match.next, lastProgressOrCheckAt: now))
     case .replicating(var pipeline):
       flow = .probing(ProbeState(next: match.next, sentAt: nil))  // avoids copying `flights`
       // A reply to the loss check without progress means that the follower needs the next entry
       // again, so stay in probing mode. A follower that was merely still writing would not reply.
-      if pipeline.isInDoubt, !grew { return }
-      pipeline.isInDoubt = false
+      if pipeline.isCheckingForLoss, !grew { return }
+      pipeline.isCheckingForLoss = false
       var ackedCount = 0
       while ackedCount < pipeline.flights.count, pipeline.flights[ackedCount].last <= match {
         pipeline.bytes -= pipeline.flights[ackedCount].bytes
@@ -144,11 +144,11 @@ package struct Progress: Hashable, Sendable {
       }
       pipeline.flights.removeFirst(ackedCount)
       pipeline.next = max(pipeline.next, match.next)
-      if grew { pipeline.movedAt = now }
+      if grew { pipeline.lastProgressOrCheckAt = now }
       flow = .replicating(pipeline)
     case .snapshotting(let transfer):
       if match >= transfer.snapshot.position.index, !needsState {
-        flow = .replicating(Pipeline(next: match.next, movedAt: now))
+        flow = .replicating(Pipeline(next: match.next, lastProgressOrCheckAt: now))
       }
     }
   }

@@ -6,7 +6,7 @@ extension RaftNode {
   mutating func accept(_ append: Append, from leader: NodeID) {
     guard !detectFork(append) else { return }
     noteCommitted(append.commit)
-    guard let (previous, entries) = beyondBase(append) else {
+    guard let (previous, entries) = uncompactedSuffix(append) else {
       // The whole append lies in the compacted, committed prefix, so there is nothing to compare or
       // truncate (pitfall 8).
       markVerified(upTo: log.base.index)
@@ -45,7 +45,7 @@ extension RaftNode {
   }
 
   /// The part of an append that follows the compacted prefix, or nil if there is none.
-  private func beyondBase(_ append: Append) -> (LogPosition, ArraySlice<Entry>)? {
+  private func uncompactedSuffix(_ append: Append) -> (LogPosition, ArraySlice<Entry>)? {
     guard append.previous.index < log.base.index else {
       return (append.previous, append.entries[...])
     }

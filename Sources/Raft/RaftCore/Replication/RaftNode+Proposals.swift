@@ -7,7 +7,7 @@ extension RaftNode {
     switch role.leadership?.transfer {
     case nil: reject(proposals, .notLeader)
     case .catchingUp, .releasingAddress, .handedOver: park(proposals)
-    case .some(.none) where isOverloaded: proposeFromReserve(proposals, time)
+    case .some(.none) where isOverloaded: admitOnlySmallProposals(proposals, time)
     case .some(.none): appendAsLeader(proposals, time, announce: true)
     }
   }
@@ -16,8 +16,8 @@ extension RaftNode {
     role.leadership?.uncommittedBytes ?? 0 > settings.limits.uncommittedBytes
   }
 
-  private mutating func proposeFromReserve(_ proposals: [Proposal], _ time: LogTime) {
-    let limit = settings.limits.uncommittedBytes + settings.limits.uncommittedReserve
+  private mutating func admitOnlySmallProposals(_ proposals: [Proposal], _ time: LogTime) {
+    let limit = settings.limits.uncommittedBytes + settings.limits.smallProposalReserveBytes
     guard role.leadership?.uncommittedBytes ?? 0 <= limit else {
       return reject(proposals, .overloaded)
     }

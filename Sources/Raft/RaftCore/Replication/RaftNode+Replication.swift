@@ -46,7 +46,7 @@ extension RaftNode {
 
   /// Updates the progress map to match the effective configuration's members and disk incarnations.
   private mutating func syncProgress() {
-    guard role.followedConfiguration != configurations.effectiveIndex, let membership,
+    guard role.progressConfigurationIndex != configurations.effectiveIndex, let membership,
       case .leader(let leadership) = role
     else { return }
     let next = log.last.index.next
@@ -69,8 +69,8 @@ extension RaftNode {
     case .probing(let probing): probe(peer, probing)
     case .replicating(let pipeline):
       if !pipeline.flights.isEmpty,
-        now >= pipeline.movedAt
-          + (pipeline.isInDoubt ? settings.heartbeat : settings.minElectionTimeout)
+        now >= pipeline.lastProgressOrCheckAt
+          + (pipeline.isCheckingForLoss ? settings.heartbeat : settings.minElectionTimeout)
       {
         checkForLoss(pipeline, of: peer)
       } else if pipeline.next <= log.base.index
@@ -80,7 +80,7 @@ extension RaftNode {
       } else if pipeline.next <= log.last.index {
         fill(pipeline, of: peer)
       } else if progress.applied < min(commit, progress.match),
-        now >= pipeline.movedAt + settings.minElectionTimeout
+        now >= pipeline.lastProgressOrCheckAt + settings.minElectionTimeout
       {
         // The follower stores committed entries but is not applying them. Either a restart or an
         // election made it forget how far its log matches the leader's, or its disk lost data. A
@@ -100,7 +100,7 @@ extension RaftNode {
     guard pipeline.next > log.base.index else { return restartProbing(peer) }
     sendAppend([], from: pipeline.next, to: peer)
     var pipeline = pipeline
-    (pipeline.movedAt, pipeline.isInDoubt) = (now, true)
+    (pipeline.lastProgressOrCheckAt, pipeline.isCheckingForLoss) = (now, true)
     role.leadership?.progress.update(peer) { $0.flow = .replicating(pipeline) }
   }
 
@@ -166,7 +166,7 @@ extension RaftNode {
       guard let last = entries.last else { break }
       sendAppend(entries, from: pipeline.next, to: peer)
       let bytes = entries.reduce(0) { $0 + $1.weight }
-      if pipeline.flights.isEmpty { pipeline.movedAt = now }
+      if pipeline.flights.isEmpty { pipeline.lastProgressOrCheckAt = now }
       pipeline.flights.append(Progress.Pipeline.InFlightAppend(last: last.index, bytes: bytes))
       pipeline.bytes += bytes
       budget -= bytes

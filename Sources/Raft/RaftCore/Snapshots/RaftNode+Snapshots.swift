@@ -61,7 +61,7 @@ extension RaftNode {
     } else {
       var retry = transfer
       (retry.requestedAt, retry.isRepeated) = (now, true)
-      retry.timeout = isResponsive ? min(timeout * 2, Limits.slowestSync * 2) : .zero
+      retry.timeout = isResponsive ? min(timeout * 2, Limits.maxExpectedSyncTime * 2) : .zero
       sendNextWindow(peer, retry)
       requestNewerSnapshotIfNeeded(for: peer, transfer)
     }

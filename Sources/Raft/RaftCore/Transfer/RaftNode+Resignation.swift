@@ -11,7 +11,7 @@ extension RaftNode {
   mutating func checkCommitProgress() {
     let (now, commit, last) = (now, commit, log.last.index)
     role.leadership?.commitTiming.sample(commit: commit, last: last, at: now)
-    guard let failed = diskThatBlocksOtherQuorum else { return }
+    guard let failed = nodeWithCommitBlockingDisk else { return }
     effects.resignedForDiskOf = failed
     resign()
   }
@@ -19,8 +19,8 @@ extension RaftNode {
   /// The node whose disk keeps this leader from committing, or nil if the other voters could not
   /// commit under a new leader either (this one then stays, to serve reads). An unresponsive voter
   /// is assumed healthy, because only its link to this node may be down.
-  private var diskThatBlocksOtherQuorum: NodeID? {
-    let timeout = max(Limits.commitStall, settings.maxElectionTimeout * 2)
+  private var nodeWithCommitBlockingDisk: NodeID? {
+    let timeout = max(Limits.commitStallTimeout, settings.maxElectionTimeout * 2)
     guard case .leader(let leadership) = role, let membership,
       now >= leadership.commitTiming.advancedAt + timeout
     else { return nil }
@@ -36,7 +36,7 @@ extension RaftNode {
       guard let progress = leadership.progress[peer], membership.isVoter(peer) else { return false }
       return isResponsive(peer) && !progress.isFit && progress.match < waiting
         && now >= (progress.storedAt ?? leadership.since) + timeout
-        && !(isOwnDiskStuck && progress.needsLeadersDisk)
+        && !(isOwnDiskStuck && progress.isWaitingForLeaderDiskRead)
     }
     guard Quorum.tally(in: membership, { $0 != id && !stuck.contains($0) }) == .won else {
       return nil

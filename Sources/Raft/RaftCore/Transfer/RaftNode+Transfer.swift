@@ -25,7 +25,7 @@ extension RaftNode {
 
   /// Extra time for the target's two disk syncs in each stage of a transfer. It is based on the
   /// current commit latency, so a transfer times out only if the target is slower than the quorum.
-  private var syncAllowance: TimeSpan { min(commitLatency, Limits.slowestSync) * 2 }
+  private var syncAllowance: TimeSpan { min(commitLatency, Limits.maxExpectedSyncTime) * 2 }
 
   /// Whether this leader may start a new term by transferring leadership to itself: it has
   /// committed an entry in its term, and no transfer is in progress.

@@ -10,8 +10,8 @@ internal import RaftTypes
 /// Connects `PathMonitor` to the address table, the host and the peers.
 struct PathController: Sendable {
   private var monitor: PathMonitor
-  private var knownTable: UInt64?
-  private var knownVIP: PathMonitor.Subject?
+  private var lastAddressTableHash: UInt64?
+  private var lastVIPSubject: PathMonitor.Subject?
   private var wasVIPHeld = false
 
   init(_ settings: ReplicaSettings) { monitor = PathMonitor(node: settings.id) }
@@ -27,8 +27,8 @@ struct PathController: Sendable {
     let subject =
       vip.isOnInterface
       ? PathMonitor.Subject(holder: node.core.leader, assignment: node.core.term.number) : nil
-    if subject != knownVIP || node.store.servicesHash != knownTable {
-      (knownVIP, knownTable) = (subject, node.store.servicesHash)
+    if subject != lastVIPSubject || node.store.servicesHash != lastAddressTableHash {
+      (lastVIPSubject, lastAddressTableHash) = (subject, node.store.servicesHash)
       var subjects = SortedMap<IPAddress, PathMonitor.Subject>()
       subjects[PathReport.vip] = subject
       for (address, entry) in node.store.services.entries

@@ -17,7 +17,7 @@ struct RecentlyClosedFlows: Sendable {
     if isHeld, now >= nextRotation {
       (older, newer, nextRotation) = (newer, [], now + retention)
     }
-    newer += flows.prefix(PeerProtocol.Limits.flowsKept - newer.count)
+    newer += flows.prefix(PeerProtocol.Limits.maxTrackedFlows - newer.count)
   }
 
   mutating func take() -> [Flow] {

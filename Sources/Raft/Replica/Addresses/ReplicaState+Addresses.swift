@@ -44,7 +44,7 @@ extension ReplicaState {
 
   /// The current time and the last log index before the current leader's term. Nil until a leader
   /// is known and the log has an entry of its term.
-  var currentLeaderAsFirst: AddressClusterView.FirstLeader? {
+  var currentLeaderObservation: AddressClusterView.FirstLeader? {
     guard core.leader != nil, core.log.last.term == core.term, core.term > .zero else { return nil }
     let index = core.log.lastIndex(atMost: core.log.last.index, term: Term(core.term.number - 1))
     return AddressClusterView.FirstLeader(knownAt: now, precedingIndex: index)

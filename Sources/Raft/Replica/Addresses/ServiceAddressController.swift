@@ -28,7 +28,7 @@ struct ServiceAddressController: Sendable {
   /// it holds an address with the `leader` policy, which would otherwise move twice.
   private(set) var isDrained = false
   /// Until this time, a drained leader postpones planned address moves for the next leader to make.
-  private var yieldsUntil: Instant?
+  private var defersMovesUntil: Instant?
   /// The progress of moving this node's addresses away. Nil unless the node is stopping.
   private var handover: AddressHandover?
   private var commits = CommitNotifier()
@@ -53,7 +53,7 @@ struct ServiceAddressController: Sendable {
   mutating func reconcile(
     _ requests: inout ClientRequestCoordinator, _ node: inout ReplicaState
   ) -> Bool {
-    if firstLeader == nil { firstLeader = node.currentLeaderAsFirst }
+    if firstLeader == nil { firstLeader = node.currentLeaderObservation }
     if forcedPins.reconcile(&requests, &holder, &node) { knownTableHash = nil }
     guard node.isLive || forcedPins.hasDefinitions || isInUse else { return false }
     if node.isLeaving, handover == nil {
@@ -174,14 +174,14 @@ struct ServiceAddressController: Sendable {
       $1.service.policy == .leader && $1.hold?.node == id && $1.hold?.pin == nil
     }
     isDrained = table.drained.contains(id) || node.isLeaving && followsLeader
-    yieldsUntil = isDrained ? yieldsUntil ?? node.now + node.settings.stopTimeout : nil
+    defersMovesUntil = isDrained ? defersMovesUntil ?? node.now + node.settings.stopTimeout : nil
   }
 
   /// Whether this node leads, but leaves planned moves to its successor.
   private func isYielding(_ node: ReplicaState) -> Bool {
     node.core.isLeader
       && (!node.core.takesProposals
-        || node.now < yieldsUntil ?? node.now && node.core.hasFitSuccessor)
+        || node.now < defersMovesUntil ?? node.now && node.core.hasFitSuccessor)
   }
 
   /// Whether a stopping node has nothing left that another node could take over.
@@ -190,7 +190,10 @@ struct ServiceAddressController: Sendable {
     if node.core.isLeader {
       if scheduler.hasNoSuccessors(node.addressClusterView, at: node.now) { return true }
       if isYielding(node) { return false }
-      if scheduler.owesLease(node.store.services.entries.values, at: node.now) { return false }
+      if scheduler.hasAssignmentAwaitingFirstLease(node.store.services.entries.values, at: node.now)
+      {
+        return false
+      }
     }
     return handover.isFinished(at: node.now)
   }

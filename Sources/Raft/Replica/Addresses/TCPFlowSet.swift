@@ -2,7 +2,7 @@ internal import Determinism
 internal import NetworkTypes
 internal import PeerProtocol
 
-/// A sorted set of connections, bounded by `Limits.flowsKept`.
+/// A sorted set of connections, bounded by `Limits.maxTrackedFlows`.
 struct TCPFlowSet: Sendable {
   private var members = SortedMap<Flow, Void>()
 
@@ -12,7 +12,7 @@ struct TCPFlowSet: Sendable {
   /// - Returns: False if the flow is already present or the set is full.
   @discardableResult
   mutating func insert(_ flow: Flow) -> Bool {
-    guard count < PeerProtocol.Limits.flowsKept, members[flow] == nil else { return false }
+    guard count < PeerProtocol.Limits.maxTrackedFlows, members[flow] == nil else { return false }
     members[flow] = ()
     return true
   }

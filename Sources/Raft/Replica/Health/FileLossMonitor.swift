@@ -63,7 +63,7 @@ struct FileLossMonitor: Sendable {
       // The disk itself is not why the writes wait.
       status.conditions.removeAll { $0.code == .diskHung }
       status.conditions.append(NodeCondition(.filesLost, message))
-    } else if let last, now < last.at + Limits.fileLossReport {
+    } else if let last, now < last.at + Limits.fileLossWarningDuration {
       let message = "has written its files again, after something deleted or changed \(last.path)"
       status.conditions.append(NodeCondition(.filesRewritten, message))
     }

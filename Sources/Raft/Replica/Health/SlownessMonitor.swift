@@ -150,7 +150,9 @@ struct SlownessMonitor: Sendable {
     let cause = host.conditions.first?.message ?? "reaches only a slow quorum"
     let reason = "node \(successor.number) would serve faster, because this node \(cause)"
     node.effects.events.append(.transfersLeadership(reason: reason))
-    guard attempt > Limits.plannedHandovers else { return handover.begin(to: successor, &node) }
+    guard attempt > Limits.handoverAttemptsBeforeResigning else {
+      return handover.begin(to: successor, &node)
+    }
     // A leader can be too slow to meet the deadlines of a handover.
     node.core.isResigning = true
     node.queue.inputs.append(.timePassed)

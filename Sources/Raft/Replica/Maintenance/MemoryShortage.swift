@@ -26,7 +26,7 @@ struct MemoryShortage: Sendable {
   private var nextAttempt = Instant(nanoseconds: 0)
   /// The store's size at which the next early compaction is due. The allocator may keep freed
   /// memory for reuse, and compacting again would then only shorten the history.
-  private var refilledSize = 0
+  private var nextCompactionStoreSize = 0
 
   init(_ retention: HistoryRetentionLimit) { self.retention = retention }
 
@@ -41,7 +41,7 @@ struct MemoryShortage: Sendable {
     hasHistory =
       store.statistics.historyMemory >= percent(Limits.shortagePercent - Limits.relievedPercent)
     if !isCounting { (written, total, hasRejectedLightUser) = (SortedMap(), 0, false) }
-    if !use.isHigh { refilledSize = 0 }
+    if !use.isHigh { nextCompactionStoreSize = 0 }
   }
 
   // MARK: Users
@@ -56,7 +56,7 @@ struct MemoryShortage: Sendable {
   mutating func count(_ bytes: Int, from caller: Caller?, isRejected: Bool) {
     // A heavy user's retries must not push the others' writes out of the count.
     guard isCounting, !isRejected || !rejects(caller) else { return }
-    let (name, cost) = (caller?.name ?? "", bytes + Limits.reserveOverheadBytes)
+    let (name, cost) = (caller?.name ?? "", bytes + Limits.perWriteOverheadBytes)
     let own = (written[name] ?? 0) + cost
     (written[name], total) = (own, total + cost)
     // A fast writer could otherwise pass both thresholds between two measurements.
@@ -68,7 +68,7 @@ struct MemoryShortage: Sendable {
   }
 
   /// Whether anybody but the heaviest user needs the memory.
-  private var isNeededByOthers: Bool {
+  private var isMemoryNeededByOtherUsers: Bool {
     !isCounting || hasRejectedLightUser
       || total - (written.values.max() ?? 0) >= limit / Limits.significantWritesDivisor
   }
@@ -95,10 +95,13 @@ struct MemoryShortage: Sendable {
     guard !exchange(&isFreeing, with: false) else { return nil }
     let size = store.statistics.estimatedMemory
     let bytes = used - percent(Limits.shortagePercent - 1)...used - percent(Limits.relievedPercent)
-    guard isNeededByOthers, isFull || size >= refilledSize, let last = recent.expired(at: now),
+    guard isMemoryNeededByOtherUsers, isFull || size >= nextCompactionStoreSize,
+      let last = recent.expired(at: now),
       let revision = store.compaction(freeing: bytes, through: last)
     else { return nil }
-    (isFreeing, hasRejectedLightUser, refilledSize) = (true, false, size - bytes.upperBound / 2)
+    (isFreeing, hasRejectedLightUser, nextCompactionStoreSize) = (
+      true, false, size - bytes.upperBound / 2
+    )
     shortened = (revision, now)
     return revision
   }

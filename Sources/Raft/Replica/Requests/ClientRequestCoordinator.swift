@@ -126,7 +126,7 @@ struct ClientRequestCoordinator: Sendable {
     case .changeMembership(let change) where node.core.isLeader:
       // The Raft core rejects changes until the term's first entry is committed.
       guard node.isEstablishedLeader else { return hold(requestID, &node) }
-      if let error = call.moveRejection(&node) { return fail(requestID, error, &node) }
+      if let error = call.addressChangeRejection(&node) { return fail(requestID, error, &node) }
       if let error = node.pinRejection(of: change, by: call.call.caller) {
         return fail(requestID, error, &node)
       }
@@ -531,7 +531,7 @@ struct ClientRequestCoordinator: Sendable {
   /// its requester cannot wait for that. It does not count as a failed write, because the requester
   /// repeats it.
   /// - Returns: Whether there was such a change. The caller must then withdraw it from the core.
-  mutating func returnChangeBeforeTransfer(_ node: inout ReplicaState) -> Bool {
+  mutating func rejectChangeAwaitingTransfer(_ node: inout ReplicaState) -> Bool {
     guard let requestID = node.core.pendingChangeRequest,
       calls[requestID]?.call.waitsForTransfer == false, let call = calls.remove(requestID)
     else { return false }

@@ -28,7 +28,7 @@ struct ForwardedWriteFilter: Sendable {
       return true
     }
     let runs = latest.indices.filter { latest[$0].node == id.node }
-    if runs.count >= Limits.forwardingRuns { latest.remove(at: runs[0]) }
+    if runs.count >= Limits.trackedProcessRunsPerPeer { latest.remove(at: runs[0]) }
     latest.append(id)
     return true
   }

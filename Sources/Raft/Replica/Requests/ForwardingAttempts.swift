@@ -110,7 +110,7 @@ struct ForwardingAttempts: Sendable {
   }
 
   private mutating func compact() {
-    if attempts.count > 2 * openCount + Limits.closedAttempts {
+    if attempts.count > 2 * openCount + Limits.maxRetainedEndedAttempts {
       attempts.removeAll { !$0.isOpen }
       (head, trackedHead) = (0, 0)
     }

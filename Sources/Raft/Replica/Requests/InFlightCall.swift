@@ -121,7 +121,7 @@ struct InFlightCall: Sendable {
   /// - The other voters are enough for a quorum. The Raft core then checks that they are alive.
   /// - The cluster has only one voter, which needs no peers.
   /// - The cluster itself makes the change. The new address has then already worked in an election.
-  func moveRejection(_ node: inout ReplicaState) -> ClientError? {
+  func addressChangeRejection(_ node: inout ReplicaState) -> ClientError? {
     // Only single-member changes need checking, because the API changes one member's address per
     // request.
     guard case .changeMembership(.move(let moves)) = call.request, call.caller != .cluster,

@@ -9,9 +9,9 @@ struct MemoryReserve: Sendable {
   private var used = SortedMap<String, Int>()
 
   mutating func admit(_ bytes: Int, for caller: Caller?, reserve: Int) -> Bool {
-    let (name, cost) = (caller?.name ?? "", bytes + Limits.reserveOverheadBytes)
+    let (name, cost) = (caller?.name ?? "", bytes + Limits.perWriteOverheadBytes)
     let own = used[name] ?? 0
-    guard bytes <= Limits.reserveWriteBytes,
+    guard bytes <= Limits.maxReservedWriteBytes,
       FairShare(limit: 0, reserve: reserve).admits(cost, total: total, own: own)
     else { return false }
     (total, used[name]) = (total + cost, own + cost)

@@ -48,7 +48,7 @@ extension ReplicaState {
 
   private func mayApplyEarlierAttempt(of command: Command) -> Bool {
     let (first, last) = (store.appliedIndex.next, core.log.last.index)
-    let end = min(last, first + Limits.searchedEntries)
+    let end = min(last, first + Limits.maxEntriesSearchedForRetry)
     let unapplied = core.log.entries(from: first, through: end, limit: .max)
     guard unapplied.last?.index ?? store.appliedIndex == last else { return true }
     return (unapplied.map(\.payload) + queue.proposals.map(\.payload)).contains { payload in

@@ -31,8 +31,8 @@ struct RequestForwarder: Sendable {
   private var leaderTracker = LeaderChangeTracker()
   /// When to forward a no-op write (a barrier), if a tracked write up to `through` still has no
   /// outcome. Applying the no-op proves that the earlier write was lost.
-  private var barrierCheck = (time: Instant.distantFuture, through: UInt64(0))
-  private var lastBarrier: UInt64?
+  private var noOpWriteCheck = (time: Instant.distantFuture, through: UInt64(0))
+  private var lastNoOpWriteSequence: UInt64?
   /// The header of the latest write response relayed from a leader. This node may not have applied
   /// that write yet.
   private(set) var newestRelayed: ReplyHeader?
@@ -40,7 +40,7 @@ struct RequestForwarder: Sendable {
   init(run: UInt64) { self.run = run }
 
   var leaderChanges: UInt64 { leaderTracker.changes }
-  var nextDeadline: Instant { min(leaderTracker.deadline, barrierCheck.time) }
+  var nextDeadline: Instant { min(leaderTracker.deadline, noOpWriteCheck.time) }
   var hasTrackedWrites: Bool { attempts.trackedCount > 0 }
 
   // MARK: Sending
@@ -54,8 +54,8 @@ struct RequestForwarder: Sendable {
       Attempt(
         sequence: lastSequence, requestID: requestID, leader: leader, term: node.core.term,
         committed: node.core.knownCommit, tracking: tracking))
-    if barrierCheck.time == .distantFuture {
-      scheduleBarrier(at: node.now + node.settings.consensus.maxElectionTimeout)
+    if noOpWriteCheck.time == .distantFuture {
+      scheduleNoOpWrite(at: node.now + node.settings.consensus.maxElectionTimeout)
     }
     return lastSequence
   }
@@ -77,17 +77,17 @@ struct RequestForwarder: Sendable {
     return tracking
   }
 
-  private mutating func scheduleBarrier(at time: Instant) {
-    if hasTrackedWrites { barrierCheck = (min(time, barrierCheck.time), lastSequence) }
+  private mutating func scheduleNoOpWrite(at time: Instant) {
+    if hasTrackedWrites { noOpWriteCheck = (min(time, noOpWriteCheck.time), lastSequence) }
   }
 
   /// Forwards a no-op write (a barrier). Applying it proves that earlier unapplied writes were
   /// lost. They would otherwise have no outcome until the next write or term.
-  private mutating func sendBarrierIfNeeded(_ node: inout ReplicaState) {
-    let (term, through) = (node.core.term, barrierCheck.through)
+  private mutating func forwardNoOpWriteIfNeeded(_ node: inout ReplicaState) {
+    let (term, through) = (node.core.term, noOpWriteCheck.through)
     let interval = node.settings.consensus.maxElectionTimeout
-    barrierCheck.time = .distantFuture
-    scheduleBarrier(at: node.now + interval)
+    noOpWriteCheck.time = .distantFuture
+    scheduleNoOpWrite(at: node.now + interval)
     guard let leader = node.core.leader, !node.core.isLeader else { return }
     if attempts.contains(where: { $0.isTracked && $0.term < term }) {
       // Applying the new term's first entry settles older writes. Request a read index, because an
@@ -100,7 +100,7 @@ struct RequestForwarder: Sendable {
       .write(Command(.timePasses).encoded()[...]),
       timeoutMilliseconds: UInt32(clamping: interval.milliseconds), caller: .cluster)
     _ = send(barrier, to: leader, &node)
-    lastBarrier = lastSequence
+    lastNoOpWriteSequence = lastSequence
   }
 
   // MARK: Responses and connections
@@ -119,7 +119,7 @@ struct RequestForwarder: Sendable {
     case .failed(let error)
     where error.outcome == .unknown && [.memoryFull, .diskFull].contains(error.code): break
     case .failed(let error) where error.outcome == .unknown && attempt.isTracked:
-      scheduleBarrier(at: node.now)
+      scheduleNoOpWrite(at: node.now)
       return nil
     case .failed(let error) where error.needsAnotherLeader: return retry(attempt, &node)
     case .written where reply.header.index > newestRelayed?.index ?? .zero:
@@ -134,7 +134,9 @@ struct RequestForwarder: Sendable {
   mutating func notSent(_ frame: PeerFrame, _ node: inout ReplicaState) -> Resolution? {
     guard case .forward(let message) = frame else { return nil }
     let sequence = message.id &- run
-    if sequence == lastBarrier { scheduleBarrier(at: node.now + node.settings.consensus.heartbeat) }
+    if sequence == lastNoOpWriteSequence {
+      scheduleNoOpWrite(at: node.now + node.settings.consensus.heartbeat)
+    }
     return attempts[sequence].map { retry($0, &node) }
   }
 
@@ -149,7 +151,7 @@ struct RequestForwarder: Sendable {
   mutating func linkLost(
     _ peer: NodeID, _ calls: inout InFlightCallTable, _ node: inout ReplicaState
   ) -> [Resolution] {
-    if peer == node.core.leader { scheduleBarrier(at: node.now) }
+    if peer == node.core.leader { scheduleNoOpWrite(at: node.now) }
     return attempts.removeAll(where: { $0.leader == peer && !$0.isTracked }).compactMap { attempt in
       guard let call = calls[attempt.requestID] else { return nil }
       // A failed health report is replaced by a newer one.
@@ -197,14 +199,14 @@ struct RequestForwarder: Sendable {
   mutating func roleChanged(_ node: inout ReplicaState) {
     leaderTracker.observe(
       node.core.leader, at: node.now, gracePeriod: node.settings.consensus.maxElectionTimeout)
-    if node.core.leader != nil { scheduleBarrier(at: node.now) }
+    if node.core.leader != nil { scheduleNoOpWrite(at: node.now) }
   }
 
-  /// Forwards a no-op write if `barrierCheck` is due, and stops waiting for former leaders.
+  /// Forwards a no-op write if `noOpWriteCheck` is due, and stops waiting for former leaders.
   mutating func handleDeadlines(_ calls: inout InFlightCallTable, _ node: inout ReplicaState)
     -> [Resolution]
   {
-    if node.now >= barrierCheck.time { sendBarrierIfNeeded(&node) }
+    if node.now >= noOpWriteCheck.time { forwardNoOpWriteIfNeeded(&node) }
     guard let leader = leaderTracker.successor(at: node.now) else { return [] }
     // A lease could expire while its renewal waits for this node's log to catch up.
     let abandoned = attempts.removeAll(where: {

@@ -8,9 +8,9 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
   let mailboxes: LinkMailboxes
   /// A status that the link has not received. It goes ahead of the next response.
   var unsentStatus: LinkMailboxes.Status?
-  var onBarrierPassed: () -> Void = {}
+  var onBarrierTaskAcknowledged: () -> Void = {}
   /// How many `executeAsBarrier` tasks this link's thread has run while another thread has not.
-  private(set) var passedBarriers = 0
+  private(set) var acknowledgedBarrierTasks = 0
   /// For each unfinished `executeAsBarrier` task, oldest first, the responses held until all I/O
   /// threads have run it.
   private var withheld = CircularBuffer<[LinkMailboxes.Response]>()
@@ -50,7 +50,7 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
   }
 
   func liftBarrier() {
-    passedBarriers -= 1
+    acknowledgedBarrierTasks -= 1
     for response in withheld.removeFirst() { responses.send(response) }
   }
 
@@ -79,8 +79,8 @@ final class ReplicaLinkEndpoint: ClientReplyReceiver {
       case .input(.unsubscribe(let tag)): subscriptions.removeValue(forKey: tag)?.cancel()
       case .input: preconditionFailure("ReplicaLinkEndpoint: an input that no port emits")
       case .barrierPassed:
-        passedBarriers += 1
-        onBarrierPassed()
+        acknowledgedBarrierTasks += 1
+        onBarrierTaskAcknowledged()
       case .work(let work): work { self.send($0) }
       }
     }

@@ -20,7 +20,9 @@ package final class ReplicaLinkRouter {
     let calls = CallBacklog()
     endpoints = try (0..<links).map { _ in try ReplicaLinkEndpoint(to: port, calls: calls, on: loop)
     }
-    for endpoint in endpoints { endpoint.onBarrierPassed = { [weak self] in self?.liftBarrier() } }
+    for endpoint in endpoints {
+      endpoint.onBarrierTaskAcknowledged = { [weak self] in self?.liftBarrier() }
+    }
   }
 
   package func mailboxes(ofLink index: Int) -> LinkMailboxes { endpoints[index].mailboxes }
@@ -53,7 +55,7 @@ package final class ReplicaLinkRouter {
   }
 
   private func liftBarrier() {
-    guard endpoints.allSatisfy({ $0.passedBarriers > 0 }) else { return }
+    guard endpoints.allSatisfy({ $0.acknowledgedBarrierTasks > 0 }) else { return }
     for endpoint in endpoints { endpoint.liftBarrier() }
   }
 

@@ -22,7 +22,7 @@ final class AuditLog: AuditSink, Sendable {
 
   private let file: ExternalPath
   private var path: String { file.path }
-  private let lastError = Mutex<(text: String, isOfOpen: Bool)?>(nil)
+  private let lastError = Mutex<(text: String, isOpenFailure: Bool)?>(nil)
   private let log: Logger
   /// Bytes queued for writing, and the number of events lost since the last line.
   private let backlog = Mutex((bytes: 0, dropped: 0))
@@ -40,7 +40,7 @@ final class AuditLog: AuditSink, Sendable {
     guard !file.isHung else { return }
     file.submit { [self] in
       _ = access(path, W_OK)
-      guard lastError.withLock({ $0?.isOfOpen == true }), findProblem() == nil else { return }
+      guard lastError.withLock({ $0?.isOpenFailure == true }), findProblem() == nil else { return }
       lastError.withLock { $0 = nil }
     }
   }
@@ -133,7 +133,7 @@ final class AuditLog: AuditSink, Sendable {
   }
 
   /// Returns the error, if any.
-  private func write(_ line: [UInt8]) -> (text: String, isOfOpen: Bool)? {
+  private func write(_ line: [UInt8]) -> (text: String, isOpenFailure: Bool)? {
     let file = open(path, O_CREAT | O_APPEND | O_WRONLY | O_CLOEXEC, 0o600)
     guard file >= 0 else {
       return ("cannot open \(path): \(String(cString: strerror(errno)))", true)

@@ -57,14 +57,16 @@ struct NodeBootstrapper: Sendable {
       since: CertificateDirectory.unknownMembership)
   }
 
-  private func hasCAOfSecret() throws -> Bool {
+  private func secretMatchesInstalledCA() throws -> Bool {
     try replicas.secret.loadCA().fingerprint == directory.ca()?.fingerprint
   }
 
   private func checkSecret() {
     do {
       let secret = ExternalPath(replicas.secret.directory)
-      guard try !secret.wait(for: { Result { try hasCAOfSecret() } }).get() else { return }
+      guard try !secret.wait(for: { Result { try secretMatchesInstalledCA() } }).get() else {
+        return
+      }
       log.warning(
         """
         cluster.secret does not contain this cluster's CA, so a replica with an empty volume \
@@ -308,7 +310,7 @@ struct NodeBootstrapper: Sendable {
       // If this node has not joined yet and its CA differs from the one in `cluster.secret`,
       // reissue its certificates: the operator may have corrected the secret. `NodeTLSManager`
       // reloads the new files.
-      if own == nil, (try? hasCAOfSecret()) == false { try? installCertificates() }
+      if own == nil, (try? secretMatchesInstalledCA()) == false { try? installCertificates() }
       do {
         let cluster = try client(of: others)
         defer { cluster.close() }

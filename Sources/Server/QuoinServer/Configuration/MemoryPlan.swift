@@ -65,7 +65,7 @@ struct MemoryPlan: Sendable {
   func apply(to settings: inout ReplicaSettings) {
     var log = settings.consensus.limits
     log.uncommittedBytes = scaled(log.uncommittedBytes, atLeast: 16 << 20)
-    log.uncommittedReserve = log.uncommittedBytes / 4
+    log.smallProposalReserveBytes = log.uncommittedBytes / 4
     log.bodyBytes = min(log.bodyBytes, logBytes)
     settings.consensus = settings.consensus.with(log)
     settings.limits.memoryReserve = min(64 << 20, headroom / 8)

@@ -47,7 +47,7 @@ struct ReadinessProbe {
 
   private func request(_ encryption: TLSConnector?) async throws -> HTTPReply {
     var request = HTTPRequest(.get, "/readyz")
-    request.takesTimeout = false
+    request.acceptsTimeoutParameter = false
     var target = ClientConfiguration(
       endpoints: [.init(host: node.file.client.host, port: node.file.client.port)]
     ).endpoints[0]

@@ -22,7 +22,9 @@ final class BudgetReporter {
   func update(_ store: Store, isMemoryLow: Bool, isLeader: Bool) {
     seconds += 1
     if seconds % Self.period == 0 { accounts.beginPeriod() }
-    for resource in accounts.takeExhausted() { exhaustedUntil[resource] = seconds + Self.period }
+    for resource in accounts.takeDeniedResources() {
+      exhaustedUntil[resource] = seconds + Self.period
+    }
     conditions = ClientResource.allCases.filter { seconds < exhaustedUntil[$0] ?? 0 }.map {
       NodeCondition(.budgetExhausted, "rejects requests at its limit on \($0.rawValue)")
     }

@@ -130,7 +130,7 @@ extension ClientAPIBackend {
     let status = replica.localStatus
     let name = "quoin_node_condition"
     page.begin(name, "1 for each condition that this node reports.", type: "gauge")
-    let conditions = status.conditions.filter { $0.message != StatusPhrase.idleCopy }
+    let conditions = status.conditions.filter { $0.message != StatusPhrase.copyWithNothingDisabled }
     for code in HealthCode.allCases where conditions.contains(where: { $0.code == code }) {
       page.sample(name, labels: #"code="\#(code.rawValue)""#, 1)
     }

@@ -67,7 +67,9 @@ final class ClientAPIBackend: NodeStateSource {
 
   func didSendSnapshot() { backupTime = time(nil) }
 
-  func recordBareDuration(from sender: String) { reporter?.recordBareDuration(from: sender) }
+  func recordUnitlessDuration(from sender: String) {
+    reporter?.recordUnitlessDuration(from: sender)
+  }
 
   var isAvailable: Bool { replica != nil }
 

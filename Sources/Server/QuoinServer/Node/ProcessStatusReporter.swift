@@ -79,7 +79,7 @@ final class ProcessStatusReporter {
 
   /// Records a client that sent a duration without a unit. The first one is published at once, so
   /// that an upgrade check sees it before the next periodic report.
-  func recordBareDuration(from sender: String) {
+  func recordUnitlessDuration(from sender: String) {
     if bareDurations.record(sender, at: BootClock.now()) { publishWarnings() }
   }
 
@@ -153,7 +153,7 @@ final class ProcessStatusReporter {
   func publishWarnings() {
     let members = gateway.replica?.replica.state.core.membership?.members.keys ?? []
     details.failedLinks = members.filter(failedLinks.contains)
-    details.bareDurationSenders = bareDurations.summary(at: BootClock.now())
+    details.unitlessDurationClients = bareDurations.summary(at: BootClock.now())
     gateway.replica?.enqueue(.details(details, conditions: conditions))
   }
 

@@ -56,7 +56,7 @@ final class RestoredCopyMonitor {
     guard case .copy(var withheld) = role else { return nil }
     if store?.services.entries.isEmpty == false { withheld.insert("service addresses", at: 0) }
     guard !withheld.isEmpty else {
-      return NodeCondition(.addressesDisabled, StatusPhrase.idleCopy)
+      return NodeCondition(.addressesDisabled, StatusPhrase.copyWithNothingDisabled)
     }
     let list = withheld.joined(separator: ", ")
     return NodeCondition(.addressesDisabled, "\(StatusPhrase.copy) \(list)")

@@ -79,7 +79,7 @@ final class UninitializedNodeResponder: ClientCallPort, NodeStateSource {
 
   func announceAddress() {}
   func didSendSnapshot() {}
-  func recordBareDuration(from sender: String) {}
+  func recordUnitlessDuration(from sender: String) {}
 
   func dismissEpoch(_ epoch: ClusterID, _ completion: @escaping (ClientError?) -> Void) {
     completion(.noCluster)

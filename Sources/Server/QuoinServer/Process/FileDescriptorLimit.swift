@@ -10,7 +10,7 @@ package enum FileDescriptorLimit {
   private static let minimum = 32
   /// Descriptors per I/O thread: three for its event loop, and three for each direction of its link
   /// to the replica thread.
-  private static let perIOThread = 9
+  private static let descriptorsPerIOThread = 9
 
   /// Raises the soft limit to the hard limit. The usual 1024 exists for select(2) and is far too
   /// low for a node's connections.
@@ -28,14 +28,14 @@ package enum FileDescriptorLimit {
     let limits = HTTPAPI.Limits()
     let needed =
       limits.connections + limits.lightUserConnections + reserved + configuration.ioThreads
-      * perIOThread
+      * descriptorsPerIOThread
     let highest = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, Int32(min(needed, limit ?? needed) - 1))
     if highest >= 0 { close(highest) }
   }
 
   /// Fails if the node would run out of descriptors while it starts its threads.
   package static func check(for configuration: NodeConfiguration) throws {
-    let needed = minimum + configuration.ioThreads * perIOThread
+    let needed = minimum + configuration.ioThreads * descriptorsPerIOThread
     guard let limit, limit < needed else { return }
     throw StartError.unusable(
       "io.threads: \(configuration.ioThreads)",
@@ -45,7 +45,7 @@ package enum FileDescriptorLimit {
 
   /// The number of client connections that the limit allows, at least 64.
   static func forClients(ioThreads: Int) -> Int {
-    limit.map { max(64, $0 - reserved - ioThreads * perIOThread) } ?? reserved
+    limit.map { max(64, $0 - reserved - ioThreads * descriptorsPerIOThread) } ?? reserved
   }
 
   static var limit: Int? {

@@ -26,7 +26,7 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
 
   /// For each user with a running usage scan, the scans queued behind it. A scan keeps a store view
   /// in memory, so each user runs one at a time.
-  private var scanningUsers: [String?: [() -> Void]] = [:]
+  private var queuedScansByUser: [String?: [() -> Void]] = [:]
 
   private lazy var health = query { $0.health }
   private lazy var addresses = query { $0.addresses }
@@ -66,8 +66,8 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
     health.request { result in completion(result.map { $0.condition }) }
   }
 
-  func recordBareDuration(from sender: String) {
-    link.execute { [source] in source.value.recordBareDuration(from: sender) }
+  func recordUnitlessDuration(from sender: String) {
+    link.execute { [source] in source.value.recordUnitlessDuration(from: sender) }
   }
 
   func fetchIsHolder(of name: String, _ completion: @escaping Completion<Bool?>) {
@@ -108,11 +108,11 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
     let user = caller?.name
     let finish = { [self] (result: Result<StorageUsage, ClientError>) in
       completion(result)
-      guard scanningUsers[user]?.isEmpty == false else {
-        scanningUsers[user] = nil
+      guard queuedScansByUser[user]?.isEmpty == false else {
+        queuedScansByUser[user] = nil
         return
       }
-      let next = scanningUsers[user]?.removeFirst()
+      let next = queuedScansByUser[user]?.removeFirst()
       next?()
     }
     let scan = { [self] in
@@ -121,8 +121,8 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
           .run(limit: limit, on: self.offload) { finish(.success($0)) }
       }
     }
-    guard let waiting = scanningUsers[user] else {
-      scanningUsers[user] = []
+    guard let waiting = queuedScansByUser[user] else {
+      queuedScansByUser[user] = []
       return scan()
     }
     guard waiting.count < Self.waitingScans else {
@@ -130,7 +130,7 @@ final class NodeProxy: HTTPNodeDelegate, EtcdNodeDelegate {
       return completion(
         .failure(ClientError(.overloaded, message, outcome: .notApplied, retryable: true)))
     }
-    scanningUsers[user]?.append(scan)
+    queuedScansByUser[user]?.append(scan)
   }
 
   func fetchQuotas(for caller: Caller?, _ completion: @escaping Completion<[QuotaUsage]>) {

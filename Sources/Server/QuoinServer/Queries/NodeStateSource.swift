@@ -37,7 +37,7 @@ protocol NodeStateSource: AnyObject {
     _ request: SnapshotReadRequest, _ completion: @escaping (SnapshotFileChunk?) -> Void)
   func didSendSnapshot()
   /// Records that a client sent a duration without a unit, which feature level 7 rejects.
-  func recordBareDuration(from sender: String)
+  func recordUnitlessDuration(from sender: String)
 }
 
 typealias ServedAddresses = (hasVIP: Bool, services: [IPAddress])

@@ -41,7 +41,7 @@ final class InterfaceVIPDriver: VIPDriver {
     let host = VIPHost(hello, seed: .random(in: .min ... .max), at: BootClock.now())
     runtime = HostingRuntime(host, guardSocket: guardSocket, on: loop, log: log)
     runtime.onReport = { [weak self] in self?.handle($0) }
-    runtime.onStep = { [weak self] in self?.completeWaits() }
+    runtime.onStep = { [weak self] in self?.completePendingPromises() }
   }
 
   func start() -> EventLoopFuture<Void> {
@@ -62,7 +62,7 @@ final class InterfaceVIPDriver: VIPDriver {
 
   func stop() -> EventLoopFuture<Void> {
     listener?.stop()
-    finishReset()
+    performPendingRelease()
     runtime.stop()
     released.take()?.succeed()
     return loop.makeSucceededVoidFuture()
@@ -80,14 +80,15 @@ final class InterfaceVIPDriver: VIPDriver {
     if action == .checkPath, resetting != nil { return nil }
     if action != .release {
       // Pass a pending release to `VIPHost` first, so that it sees the actions in order.
-      finishReset()
+      performPendingRelease()
       runtime.updateNow { $0.perform(action, at: $1) }
       return nil
     }
     if resetting == nil {
       let reset = drainer.reset(leaseLeft: .milliseconds(report.leaseLeftMilliseconds ?? 0))
       resetting = reset
-      reset.assumeIsolated().whenComplete { _ in if self.resetting === reset { self.finishReset() }
+      reset.assumeIsolated().whenComplete { _ in
+        if self.resetting === reset { self.performPendingRelease() }
       }
     }
     guard isReleasing else { return nil }
@@ -97,13 +98,13 @@ final class InterfaceVIPDriver: VIPDriver {
 
   private var isReleasing: Bool { resetting != nil || runtime.host.isReleasing }
 
-  private func finishReset() {
+  private func performPendingRelease() {
     if resetting.take() != nil { runtime.updateNow { $0.perform(.release, at: $1) } }
   }
 
   var report: VIPReport { runtime.host.report(at: BootClock.now()) }
 
-  private func completeWaits() {
+  private func completePendingPromises() {
     if runtime.host.hasStarted { started.take()?.succeed() }
     if !isReleasing { released.take()?.succeed() }
   }

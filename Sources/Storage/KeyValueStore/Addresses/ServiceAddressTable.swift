@@ -20,7 +20,7 @@ package struct ServiceAddressTable: Sendable {
   private var lastToken: UInt64 = 0
   /// Whether `FeatureLevel.boundedWork` is active.
   var isIncremental = false { didSet { rehash() } }
-  /// Whether `FeatureLevel.timedTokens` is active.
+  /// Whether `FeatureLevel.timeBasedFencingTokens` is active.
   var hasTimedTokens = false
 
   init() { rehash() }
@@ -42,7 +42,7 @@ package struct ServiceAddressTable: Sendable {
   /// Log indexes repeat after a restore, a recovery or a rollback, but the time does not.
   package func nextToken(at index: LogIndex, time: LogTime) -> UInt64? {
     guard hasTimedTokens else { return nil }
-    let clock = time.milliseconds < Limits.timedToken / 1000 ? time.milliseconds * 1000 : 0
+    let clock = time.milliseconds < Limits.timedTokenLimit / 1000 ? time.milliseconds * 1000 : 0
     return max(lastToken + 1, index.number + 1, clock)
   }
 
@@ -50,7 +50,7 @@ package struct ServiceAddressTable: Sendable {
     for address: IPAddress, _ operation: ServiceAddressOperation, at index: LogIndex, time: LogTime
   ) {
     if case .pin(_, .adopt(_, let next, _)) = operation, let forced = next.pinToken,
-      forced < Limits.timedToken
+      forced < Limits.timedTokenLimit
     {
       lastToken = max(lastToken, forced)
     }

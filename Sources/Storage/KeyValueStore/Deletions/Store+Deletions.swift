@@ -89,7 +89,7 @@ extension Store {
   /// `ObsoleteVersionQueue.next`.
   func mayDropDeletion(of revision: UInt64) -> Bool {
     let compacted = contents.compacted.number
-    return contents.keepsBoundaryDeletes ? revision < compacted : revision <= compacted
+    return contents.keepsDeletesAtCompactedRevision ? revision < compacted : revision <= compacted
   }
 
   /// Frees one key of the oldest range deletion. Returns false if that deletion is not yet

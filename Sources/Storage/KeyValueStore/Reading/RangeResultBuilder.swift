@@ -15,7 +15,7 @@ struct RangeResultBuilder {
   private let content: RangeQuery.Content
   private let itemLimit: Int
   private let byteLimit: Int
-  private let isShortOnly: Bool
+  private let declinesExpensiveRead: Bool
   private var records: [VersionRecord] = []
   private var bytes = 0
   /// Whether the range has more records than fit in this page.
@@ -23,7 +23,7 @@ struct RangeResultBuilder {
 
   init(_ query: RangeQuery, _ budget: RangeResultBudget) {
     content = query.content
-    isShortOnly = query.isShortOnly
+    declinesExpensiveRead = query.declinesExpensiveRead
     itemLimit = min(query.limit.map { Int($0) } ?? .max, budget.items)
     byteLimit = min(query.maxBytes.map { Int($0) } ?? .max, budget.bytes)
     // Return an empty page if earlier range reads in the transaction used up the byte budget.
@@ -36,7 +36,7 @@ struct RangeResultBuilder {
   /// Adds `record`, or returns false if the page is full.
   mutating func add(_ record: VersionRecord) -> Bool {
     let size = content == .keysOnly ? Int(record.info.keyCount) : record.byteCount
-    if isShortOnly, records.count < itemLimit, bytes + size > byteLimit {
+    if declinesExpensiveRead, records.count < itemLimit, bytes + size > byteLimit {
       (records, bytes) = ([], 0)
       return false
     }

@@ -18,9 +18,9 @@ extension StoreView {
     if case .single = query.range.end, query.revision == nil || query.revision == revision,
       query.content == .keysAndValues, query.limit == nil, query.after == nil
     {
-      return get(query.range.start, maxBytes: query.isShortOnly ? query.maxBytes : nil)
+      return get(query.range.start, maxBytes: query.declinesExpensiveRead ? query.maxBytes : nil)
     }
-    if query.isShortOnly, needsScan(query) { return declinedRead }
+    if query.declinesExpensiveRead, needsScan(query) { return declinedRead }
     var budget = RangeResultBudget.page
     return page(query, newest: revision, &budget)
   }
@@ -39,9 +39,12 @@ extension StoreView {
   /// Whether the query is expensive enough to run on a background thread. This applies to a large
   /// page, a range read at an older revision, and a single-key read that must traverse many
   /// versions.
-  public func isScan(_ query: RangeQuery) -> Bool { !query.isShortOnly && needsScan(query) }
+  public func isScan(_ query: RangeQuery) -> Bool {
+    !query.declinesExpensiveRead && needsScan(query)
+  }
 
-  /// The response to an `isShortOnly` query that is too expensive: no items, with `more` set.
+  /// The response to an `declinesExpensiveRead` query that is too expensive: no items, with `more`
+  /// set.
   private var declinedRead: RangeResult {
     RangeResult(items: [], count: 0, more: true, readRevision: revision)
   }

@@ -64,7 +64,7 @@ struct RestoredStoreBuilder: ~Copyable, Sendable {
 
   /// Restores a duplicate of the last idempotency record, which snapshots below feature level 4 can
   /// contain.
-  mutating func addDuplicateOperation() throws(BinaryDecodingError) {
+  mutating func addDuplicateIdempotencyRecord() throws(BinaryDecodingError) {
     try contents.idempotency.restoreDuplicate()
   }
 

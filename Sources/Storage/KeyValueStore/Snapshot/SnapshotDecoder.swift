@@ -24,7 +24,7 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
   private var lastTable: UInt8 = 0
   /// The raw bytes of the last idempotency record, including its length prefix. Kept to detect a
   /// repeated record, which snapshots below feature level 4 can contain.
-  private var lastOperation: Bytes?
+  private var lastIdempotencyRecord: Bytes?
 
   public init() {}
 
@@ -34,7 +34,7 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
     // Complete the record that began in the previous chunk. The record's length is unknown until it
     // is parsed, so append some bytes of the new chunk and try to parse, doubling the number of
     // bytes on each attempt.
-    var prefixSize = Limits.firstChunk
+    var prefixSize = Limits.splitRecordPrefixBytes
     while !pending.isEmpty, !rest.isEmpty {
       let before = pending.count
       pending.append(contentsOf: rest.prefix(prefixSize))
@@ -126,20 +126,20 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
       throw .inconsistent("an item of the snapshot table \(table) ends too early")
     }
     guard table == .operations, builder.level < IdempotencyTable.uniqueKeysLevel else { return }
-    lastOperation = try start.readRaw(reader.offset - start.offset)
+    lastIdempotencyRecord = try start.readRaw(reader.offset - start.offset)
   }
 
   /// Reads a duplicate of the last idempotency record, if one follows. Snapshots below feature
   /// level 4 can contain such duplicates, which the table's item count omits. See
   /// `IdempotencyTable.restoreDuplicate`.
   private mutating func readDuplicate(_ reader: inout ByteReader) throws(BinaryDecodingError) {
-    guard let item = lastOperation else { return }
+    guard let item = lastIdempotencyRecord else { return }
     var ahead = reader
     if item.starts(with: try ahead.readRaw(min(item.count, ahead.remaining))) {
       _ = try reader.readRaw(item.count)
-      try builder.addDuplicateOperation()
+      try builder.addDuplicateIdempotencyRecord()
     }
-    lastOperation = nil
+    lastIdempotencyRecord = nil
   }
 
   // Decodes one item or several consecutive records. Returns false at the end of the snapshot. If
@@ -154,7 +154,7 @@ public struct SnapshotDecoder: ~Copyable, Sendable {
       try builder.addItem(of: .sessions, version: 1, from: &reader)
       stage = .legacySessions(remaining: remaining - 1)
     case .table: try readTable(&reader)
-    case .items where lastOperation != nil: try readDuplicate(&reader)
+    case .items where lastIdempotencyRecord != nil: try readDuplicate(&reader)
     case .items(let table, _, remaining: 0):
       builder.finish(table)
       stage = .table

@@ -56,7 +56,7 @@ extension StoreView {
     guard level >= .boundedWork else { return }
     auth.isIncremental = true
     services.isIncremental = true
-    services.hasTimedTokens = level >= .timedTokens
+    services.hasTimedTokens = level >= .timeBasedFencingTokens
     deletions.isIncremental = true
   }
 

@@ -29,7 +29,7 @@ struct QuotaTable: ReplicatedMetadataTable {
   private var prefixBytes: [UInt8] = []
   /// The length of the prefix that all quotas share. `heads` has each quota's next eight bytes as
   /// an integer, which decides most comparisons in a search.
-  private var commonCount = 0
+  private var sharedPrefixLength = 0
   private var heads: [UInt64] = []
   private var definitionHash: UInt64 = 0
 
@@ -82,7 +82,7 @@ struct QuotaTable: ReplicatedMetadataTable {
           limit: Amount(bytes: enforced(quota.size), keys: enforced(quota.keys))))
     }
     let (first, last) = (quotas.first?.prefix ?? [], quotas.last?.prefix ?? [])
-    commonCount = zip(first, last).prefix { $0 == $1 }.count
+    sharedPrefixLength = zip(first, last).prefix { $0 == $1 }.count
     heads = quotas.map { quota in quota.prefix.withUnsafeBytes { head(of: $0) } }
     definitionHash = StateHash.of(seed: 12) { for quota in quotas { quota.write(to: &$0) } }
   }
@@ -114,7 +114,7 @@ struct QuotaTable: ReplicatedMetadataTable {
   }
 
   private func head(of key: UnsafeRawBufferPointer) -> UInt64 {
-    let rest = key.dropFirst(commonCount).prefix(8)
+    let rest = key.dropFirst(sharedPrefixLength).prefix(8)
     return rest.reduce(0) { $0 << 8 | UInt64($1) } << (8 * (8 - rest.count))
   }
 

@@ -18,7 +18,7 @@ extension Store {
   package func compaction(freeing bytes: ClosedRange<Int>, through last: Revision) -> Revision? {
     var deletions = contents.deletions.since(contents.compacted.number)
     var (position, sum, revision) = (0, 0, contents.compacted.number)
-    for _ in 0..<Limits.historySearch {
+    for _ in 0..<Limits.compactionSearchVersions {
       var next = garbage.supersededVersion(at: position)
       if let deletion = deletions.first, deletion.revision < next?.dueAt ?? .max {
         let stats = deletions.removeFirst().keys.root.stats

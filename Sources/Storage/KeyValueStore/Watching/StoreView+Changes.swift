@@ -32,12 +32,12 @@ public struct ChangePage: Sendable {
 extension StoreView {
   /// The oldest revision from which a watch can receive every change.
   public var oldestChange: Revision {
-    let isWhole = keepsBoundaryDeletes && compacted != legacyCompaction?.revision
+    let isWhole = keepsDeletesAtCompactedRevision && compacted != legacyCompaction?.revision
     return isWhole && compacted > Revision(0) ? compacted : compacted.next
   }
 
   /// Whether deletions at exactly the compacted revision are kept. Feature level 1 drops them.
-  var keepsBoundaryDeletes: Bool { level > .first }
+  var keepsDeletesAtCompactedRevision: Bool { level > .first }
 
   /// Whether the values that `revision` deleted or replaced are compacted, even if not yet freed.
   /// As in etcd, that revision's watch events then have no previous value.

@@ -31,7 +31,7 @@ struct WatchEventFinder {
     // Searching the B+trees skips keys outside the watched range, but cannot stop after one page.
     // Scan the revision index instead if there are few changes overall, or if the tree search finds
     // too many.
-    if view.index.count - position <= Limits.changesWithoutTrees || !searchTrees() {
+    if view.index.count - position <= Limits.maxChangesForIndexScan || !searchTrees() {
       (found, cutoff) = ([], nil)
       searched = searchIndex(from: position)
     }

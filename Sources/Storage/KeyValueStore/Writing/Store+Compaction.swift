@@ -11,15 +11,18 @@ extension Store {
       garbage.next(compacted: contents.compacted.number, at: level) != nil
       || contents.deletions.nextDue.map { mayDropDeletion(of: $0) } ?? false
       || deletionWithCompactedValues != nil
-    let pause = Limits.collectionBatch / Limits.collectedPerMillisecond
+    let pause = Limits.collectionBatch / Limits.versionsFreedPerMillisecond
     return isDue ? LogTime(milliseconds: contents.appliedTime.milliseconds + pause) : nil
   }
 
   /// Frees the memory of a batch of compacted key versions that no `StoreView` can read any more.
   /// Call this periodically. It does not affect replicated state, so it needs no log entry.
   public mutating func freeDropped() {
-    if reclaimer.hasPending { reclaimer.reclaim(&contents.epoch, limit: Limits.collectedWhenIdle) }
-    contents.index.trim(before: contents.compacted.number, limit: Limits.trimmedWhenIdle)
+    if reclaimer.hasPending {
+      reclaimer.reclaim(&contents.epoch, limit: Limits.versionsFreedWhenIdle)
+    }
+    contents.index.trim(
+      before: contents.compacted.number, limit: Limits.indexRecordsTrimmedWhenIdle)
   }
 
   /// Compacts the history before `revision`. That history becomes unreadable immediately, but is
@@ -28,7 +31,9 @@ extension Store {
     guard revision <= contents.revision else {
       return result(.refused(.futureRevision(current: contents.revision)))
     }
-    if revision == Revision(0), contents.level > .first { dropGarbage(Limits.collectedWhenIdle) }
+    if revision == Revision(0), contents.level > .first {
+      dropGarbage(Limits.versionsFreedWhenIdle)
+    }
     guard revision > contents.compacted else {
       return result(.refused(.compacted(oldest: contents.oldestRevision)))
     }
@@ -42,9 +47,10 @@ extension Store {
   /// - Parameter elapsed: the milliseconds of log time since the previous entry.
   /// - Parameter added: the number of versions that the entry added to the history.
   mutating func collectGarbage(elapsed: UInt64, added: Int) {
-    let cappedElapsed = min(elapsed, Limits.collectionBatch / Limits.collectedPerMillisecond)
+    let cappedElapsed = min(elapsed, Limits.collectionBatch / Limits.versionsFreedPerMillisecond)
     let batchSize =
-      Limits.collectedPerEntry + 2 * added + Int(cappedElapsed * Limits.collectedPerMillisecond)
+      Limits.versionsFreedPerEntry + 2 * added
+      + Int(cappedElapsed * Limits.versionsFreedPerMillisecond)
     dropGarbage(batchSize)
   }
 

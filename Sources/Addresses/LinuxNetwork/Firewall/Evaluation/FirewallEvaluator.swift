@@ -17,7 +17,7 @@ struct FirewallEvaluator {
   private var droppingChain: String?
   private var visited: [String] = []
   /// By chain key, whether the packet may return from the chain. Each is evaluated only once.
-  private var mayReturn: [Int: Bool] = [:]
+  private var mayReturnByChainKey: [Int: Bool] = [:]
   private var comparisons = 0
 
   private init(_ ruleset: FirewallRuleset, _ packet: HypotheticalPacket) {
@@ -71,7 +71,7 @@ struct FirewallEvaluator {
 
   /// Returns whether the packet may return from the chain.
   private mutating func enter(_ key: Int, depth: Int) -> Bool {
-    if let known = mayReturn[key] { return known }
+    if let known = mayReturnByChainKey[key] { return known }
     guard let chain = ruleset.chains[key], depth <= Limits.Firewall.jumpDepth else {
       mayAccept = true
       return true
@@ -86,7 +86,7 @@ struct FirewallEvaluator {
       if match == false { continue }
       continues = apply(rule.action, in: chain.name, depth: depth, &returns) || match == nil
     }
-    mayReturn[key] = continues || returns
+    mayReturnByChainKey[key] = continues || returns
     return continues || returns
   }
 
