@@ -88,7 +88,9 @@ extension FuzzTarget {
     _ = try? WatchCreateRequest(message).query(progress: 1)
     _ = (try? AuthRequest(message).permission(), try? AuthRequest(message).range())
     _ = (try? PutRequest(message), try? TxnRequest(message), try? CompactionRequest(message))
-    _ = (try? WatchRequest(message), try? LeaseRequest(message), try? CampaignRequest(message))
+    _ = (
+      try? WatchRequest(message), try? IntegerPairRequest(message), try? CampaignRequest(message)
+    )
     _ = try? ProclaimOrResignRequest(message).leader?.isUnchanged
   }
 

@@ -99,7 +99,10 @@ struct ServiceAddressTableTests {
     let outcomes = [first, second, second].map {
       store.apply(.service(.removeVersion($0.address, $0.version))).outcome
     }
-    #expect(outcomes == [.refused(.serviceOutdated), .serviceChanged, .refused(.serviceNotFound)])
+    #expect(
+      outcomes == [
+        .refused(.addressChangedOrReleasing), .serviceChanged, .refused(.serviceNotFound),
+      ])
   }
 
   @Test("of two changes to the same version, only the first applies")
@@ -108,7 +111,7 @@ struct ServiceAddressTableTests {
     #expect(redefine(first, ifVersion: ServiceAddress.absentVersion) == .serviceChanged)
     #expect(redefine(second, ifVersion: first.version) == .serviceChanged)
     for stale in [first.version, ServiceAddress.absentVersion] {
-      #expect(redefine(third, ifVersion: stale) == .refused(.serviceOutdated))
+      #expect(redefine(third, ifVersion: stale) == .refused(.addressChangedOrReleasing))
     }
   }
 
@@ -132,7 +135,7 @@ struct ServiceAddressTableTests {
     #expect(
       try ServiceAddressEntry(decoding: entry.encoded()[...]) == entry
         && entry.stopTimeout == .seconds(3))
-    #expect(define(try service(2)) == .refused(.serviceOutdated))
+    #expect(define(try service(2)) == .refused(.addressChangedOrReleasing))
     _ = store.apply(.service(.confirm(address, last)))
     #expect(define(try service(2)) == .serviceChanged)
     #expect(store.services.entries[address]?.stopTimeout == .seconds(2))

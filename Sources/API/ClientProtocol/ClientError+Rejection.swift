@@ -47,7 +47,7 @@ extension ClientError {
       case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .servicePinned(let node): (.badRequest, Self.servicePinned(to: node))
       case .serviceUnsettled: (.compareFailed, Self.serviceUnsettled)
-      case .serviceOutdated: (.compareFailed, Self.serviceOutdated)
+      case .addressChangedOrReleasing: (.compareFailed, Self.addressChangedOrReleasing)
       case .tooManyServices(let limit):
         (
           .badRequest,
@@ -85,7 +85,8 @@ extension ClientError {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .tooManySessions,
       .responseTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists, .tooManyLeases,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
-      .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn, .signInAgain, .forbidden,
+      .tooManyServices, .serviceConflict, .addressChangedOrReleasing, .notSignedIn, .signInAgain,
+      .forbidden,
       .auth, .servicePinned, .serviceUnsettled,
       .comparesTooMuch, .quotaExceeded, .tooManyQuotas:
       .notApplied
@@ -114,7 +115,7 @@ extension ClientError {
     + "address. The unit cannot be changed: remove the service address (`kvctl address rm`) and "
     + "add it again"
 
-  private static let serviceOutdated =
+  private static let addressChangedOrReleasing =
     "the service address was changed concurrently, or one of its addresses is still being "
     + "released; try again"
 
@@ -136,7 +137,7 @@ extension StoreRejection {
     case .compacted, .futureRevision, .duplicateKey, .sessionExpired, .staleSequence,
       .responseForgotten, .responseTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
-      .serviceConflict, .serviceOutdated, .servicePinned, .serviceUnsettled,
+      .serviceConflict, .addressChangedOrReleasing, .servicePinned, .serviceUnsettled,
       .notSignedIn, .signInAgain, .forbidden, .auth, .comparesTooMuch, .quotaExceeded,
       .tooManyQuotas:
       false

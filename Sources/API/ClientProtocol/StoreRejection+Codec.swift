@@ -30,7 +30,7 @@ extension StoreRejection {
     static let serviceNotFound: UInt8 = 32
     static let tooManyServices: UInt8 = 33
     static let serviceConflict: UInt8 = 34
-    static let serviceOutdated: UInt8 = 35
+    static let addressChangedOrReleasing: UInt8 = 35
     static let servicePinned: UInt8 = 36
     static let serviceUnsettled: UInt8 = 37
   }
@@ -67,7 +67,7 @@ extension StoreRejection {
     case .serviceNotFound: (WireTag.serviceNotFound, 0)
     case .servicePinned(let node): (WireTag.servicePinned, node)
     case .serviceUnsettled: (WireTag.serviceUnsettled, 0)
-    case .serviceOutdated: (WireTag.serviceOutdated, 0)
+    case .addressChangedOrReleasing: (WireTag.addressChangedOrReleasing, 0)
     case .serviceConflict: (WireTag.serviceConflict, 0)
     case .tooManyServices(let limit): (WireTag.tooManyServices, limit)
     }
@@ -119,7 +119,7 @@ extension StoreRejection {
     case WireTag.serviceNotFound: self = .serviceNotFound
     case WireTag.servicePinned: self = .servicePinned(node: number)
     case WireTag.serviceUnsettled: self = .serviceUnsettled
-    case WireTag.serviceOutdated: self = .serviceOutdated
+    case WireTag.addressChangedOrReleasing: self = .addressChangedOrReleasing
     case WireTag.serviceConflict: self = .serviceConflict
     case WireTag.tooManyServices: self = .tooManyServices(limit: number)
     default: throw .unknown("refusal", value: UInt64(code))

@@ -49,7 +49,7 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case serviceConflict
   /// The definition has changed since it was read, or it needs an address whose release another
   /// holder has yet to confirm. Read it again and retry.
-  case serviceOutdated
+  case addressChangedOrReleasing
   /// The service address is pinned to the node with this ID, which rules out the change.
   case servicePinned(node: UInt64)
   /// The service address cannot be pinned, because it has no holder or is moving or changing.

@@ -131,7 +131,7 @@ extension GuardReconciler {
     var missing: IPAddress?
     for (index, address) in channel.addresses.enumerated() {
       let wanted = channel.lease == nil ? nil : channel.placements[index].link.index
-      let copies = host.copies(of: address)
+      let copies = host.interfaceAddresses(matching: address)
       if !copies.contains(where: { $0.isManaged && $0.link == wanted }) { missing = address }
       for copy in copies where !copy.isManaged || copy.link != wanted {
         guard let reason = removeUnwanted(copy) else { continue }

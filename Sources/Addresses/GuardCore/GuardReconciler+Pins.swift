@@ -188,7 +188,9 @@ extension GuardReconciler {
   /// One that appears behind an existing fence is a foreign copy like any other, and stays fenced.
   func foreignPin(on channel: GuardChannel) -> String? {
     guard !channel.isFenced else { return nil }
-    return channel.addresses.first { host.copies(of: $0).contains(where: \.isPinned) }.map {
+    return channel.addresses.first {
+      host.interfaceAddresses(matching: $0).contains(where: \.isPinned)
+    }.map {
       "\($0) is pinned on this host, but not by this vipguard; \(PinRecord.removalAdvice(for: $0))"
     }
   }

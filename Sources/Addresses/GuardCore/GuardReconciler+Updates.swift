@@ -38,7 +38,7 @@ extension GuardReconciler {
       for entry in update.hello.addresses where !channel.addresses.contains(entry.address) {
         let placement = try place(entry, of: channel, previous: nil)
         if let problem = placement.carrierProblem { throw HostNetworkError(problem) }
-        for copy in host.copies(of: entry.address) {
+        for copy in host.interfaceAddresses(matching: entry.address) {
           if let problem = removeUnwanted(copy) { throw HostNetworkError(problem) }
         }
         added.append(placement)

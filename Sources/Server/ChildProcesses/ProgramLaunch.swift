@@ -41,7 +41,7 @@ final class ProgramLaunch: Sendable {
     let isHung = Self.blocked.withLock { launches in
       launches.contains { $0.invocation.arguments.first == program && $0.deadline <= .now }
     }
-    guard !isHung else { throw timeout }
+    guard !isHung else { throw timeoutError }
     Self.blocked.withLock { $0.append(self) }
     let isSilent = ChildProcess.isOutputBlocked.withLock { $0 }()
     let code = DedicatedThread.start("launch") { [self] in
@@ -65,7 +65,7 @@ final class ProgramLaunch: Sendable {
 
   private var program: String { invocation.arguments.first ?? "" }
 
-  private var timeout: SpawnError {
+  private var timeoutError: SpawnError {
     SpawnError(description: "cannot run a program: \(ExternalPath(program).timeout)")
   }
 
@@ -73,7 +73,7 @@ final class ProgramLaunch: Sendable {
   func timeOutIfDue() -> Bool {
     outcome.withLock { outcome in
       guard outcome == nil, deadline <= .now else { return false }
-      outcome = .failure(timeout)
+      outcome = .failure(timeoutError)
       return true
     }
   }

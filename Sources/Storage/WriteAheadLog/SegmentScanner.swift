@@ -63,7 +63,8 @@ struct SegmentScanner<Files: FileSystem> {
     return batchStart == position ? [] : try reader.bytes(batchStart..<position)
   }
 
-  /// Searches the rest of the segment, once `next` has returned nil.
+  /// Searches past the last record for intact record headers, to tell unused space from a torn
+  /// write or corruption. Call it after `next` has returned nil.
   mutating func tail() throws(LogError) -> Tail {
     var tail = Tail.empty
     let first = position / OnDiskFormat.sectorSize * OnDiskFormat.sectorSize

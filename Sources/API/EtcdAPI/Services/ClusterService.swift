@@ -137,7 +137,7 @@ enum ClusterService {
   }
 
   private static func node(_ message: Bytes) throws(GRPCStatus) -> NodeID {
-    NodeID(UInt64(bitPattern: try LeaseRequest(message).field1))
+    NodeID(UInt64(bitPattern: try IntegerPairRequest(message).field1))
   }
 
   /// Calls `next` with the leader's view of the membership once no change is in progress.

@@ -21,7 +21,7 @@ final class KeepAliveStream: RPCMessageHandler {
 
   func receive(_ message: Bytes) {
     do throws(GRPCStatus) {
-      waiting.append(try LeaseRequest(message).lease)
+      waiting.append(try IntegerPairRequest(message).lease)
       outstanding += 1
       if outstanding >= Limits.renewals { output.pauseInput() }
       renew()

@@ -8,7 +8,7 @@ enum LeaseService {
   static func grant(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let request = try LeaseRequest(message)
+    let request = try IntegerPairRequest(message)
     // In `LeaseGrantRequest`, the TTL is field 1 and the ID is field 2.
     let (seconds, id) = (request.field1, request.field2)
     guard seconds <= Limits.leaseSeconds else { throw .leaseTTLTooLarge }
@@ -33,7 +33,7 @@ enum LeaseService {
   static func revoke(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let lease = try LeaseRequest(message).lease
+    let lease = try IntegerPairRequest(message).lease
     context.write(.lease(.revoke(lease))) { result in
       completion(
         result.map { _, header in
@@ -47,7 +47,7 @@ enum LeaseService {
   static func timeToLive(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let request = try LeaseRequest(message)
+    let request = try IntegerPairRequest(message)
     var pages: [[UInt8]] = []
     func respond(_ result: Result<LeaseView, ClientError>) {
       if case .failure(let error) = result, error.code != .leaseNotFound {
@@ -116,7 +116,7 @@ enum LeaseService {
 }
 
 /// Decodes a request that has at most two integer fields, as all lease requests do.
-struct LeaseRequest: RequestMessage {
+struct IntegerPairRequest: RequestMessage {
   var field1: Int64 = 0
   var field2: Int64 = 0
 

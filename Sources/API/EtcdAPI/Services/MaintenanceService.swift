@@ -116,7 +116,7 @@ enum MaintenanceService {
   static func hashKV(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let wanted = try LeaseRequest(message).field1
+    let wanted = try IntegerPairRequest(message).field1
     context.reserve(0, toRead: .everything) { opened in
       guard case .success(let view) = opened else { return completion(opened.map { _ in [] }) }
       let revision = wanted > 0 ? Revision(UInt64(wanted)) : view.revision
@@ -140,7 +140,7 @@ enum MaintenanceService {
   static func moveLeader(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
-    let target = NodeID(UInt64(bitPattern: try LeaseRequest(message).field1))
+    let target = NodeID(UInt64(bitPattern: try IntegerPairRequest(message).field1))
     context.request.transferLeadership(to: target) { result in
       switch result.mapError(GRPCStatus.init) {
       case .success: completion(.success([]))

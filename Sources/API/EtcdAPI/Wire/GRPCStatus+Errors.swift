@@ -150,7 +150,8 @@ extension GRPCStatus {
     case .compacted, .futureRevision, .sessionExpired, .staleSequence, .responseForgotten,
       .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
-      .serviceNotFound, .tooManyServices, .serviceConflict, .serviceOutdated, .notSignedIn,
+      .serviceNotFound, .tooManyServices, .serviceConflict, .addressChangedOrReleasing,
+      .notSignedIn,
       .signInAgain, .forbidden, .servicePinned, .serviceUnsettled, .comparesTooMuch, .quotaExceeded,
       .tooManyQuotas:
       self.init(ClientError(rejection))

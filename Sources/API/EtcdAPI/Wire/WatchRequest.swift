@@ -14,7 +14,7 @@ struct WatchRequest: RequestMessage {
   mutating func decodeField(_ field: ProtobufReader.Field) throws(GRPCStatus) {
     switch field.number {
     case 1: action = .create(try WatchCreateRequest(try field.bytes()))
-    case 2: action = .cancel(try LeaseRequest(try field.bytes()).field1)
+    case 2: action = .cancel(try IntegerPairRequest(try field.bytes()).field1)
     case 3: action = .progress
     case _: break
     }

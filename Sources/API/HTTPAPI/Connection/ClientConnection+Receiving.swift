@@ -267,7 +267,7 @@ extension ClientConnection {
     guard !permit.isRevoked else { return reset() }
     newestExchange.buffered.transfer(to: request.account)
     if let rejection = overload(for: request) { return shedLoad(rejection) }
-    switch work(for: request, body) {
+    switch runHandler(for: request, body) {
     case .call(let call, let renderer, let timeout):
       newestExchange.state = .waiting(renderer, since: .now())
       server.group.inFlight.add(1, for: request.account)

@@ -165,7 +165,7 @@ extension ClientConnection {
   }
 
   /// Runs the route's handler.
-  func work(for request: Request, _ body: ByteBuffer) -> Work {
+  func runHandler(for request: Request, _ body: ByteBuffer) -> Work {
     if body.readableBytes > 0 { request.body = [UInt8](body.readableBytesView)[...] }
     do throws(ClientError) {
       switch request.route.handler {
@@ -176,7 +176,7 @@ extension ClientConnection {
         if request.hasEmptyPrefixOrStart, server.group.level >= .explicitAllKeysFlag {
           throw .emptyBound
         }
-        return try work(for: request, action)
+        return try runHandler(for: request, action)
       case .local(let render):
         try request.validateHeaderOptions(for: nil)
         // Routes served from local state respond immediately, so they do not use `timeout_ms`.
@@ -198,7 +198,8 @@ extension ClientConnection {
     }
   }
 
-  private func work(for request: Request, _ action: Route.Action) throws(ClientError) -> Work {
+  private func runHandler(for request: Request, _ action: Route.Action) throws(ClientError) -> Work
+  {
     func call(_ call: ClientRequest, _ renderer: ReplyRenderer) throws(ClientError) -> Work {
       .call(
         call, renderer, timeout: try request.timeout(server.limits) ?? server.limits.defaultTimeout)

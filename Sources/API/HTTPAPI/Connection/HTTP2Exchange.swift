@@ -131,7 +131,7 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
     guard !connection.permit.isRevoked else { return connection.reset() }
     exchange.buffered.transfer(to: request.account)
     if let rejection = connection.overload(for: request) { return respond(.rejection(rejection)) }
-    let work = connection.work(for: request, body)
+    let work = connection.runHandler(for: request, body)
     body = ByteBuffer()
     switch work {
     case .respond(let response): respond(response)

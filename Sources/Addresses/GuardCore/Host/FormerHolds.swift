@@ -19,7 +19,8 @@ struct FormerHolds {
     records[address] = Record(hadChannelAt: now)
   }
 
-  /// Returns whether another host has now answered for long enough to remove the fence.
+  /// Records an ARP or NDP frame that shows another host using `address`. Once such frames have
+  /// arrived for long enough, forgets the address and returns true: its fence can be removed.
   mutating func recordClaim(of address: IPAddress, at now: Instant) -> Bool {
     guard let record = records[address] else { return false }
     let recent = record.claims.flatMap {

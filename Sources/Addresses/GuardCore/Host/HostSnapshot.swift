@@ -17,11 +17,14 @@ struct HostSnapshot {
     ownAddresses = observation.addresses.filter { !$0.isManaged }
     links = SortedMap(observation.links.map { ($0.index, $0) })
     for entry in observation.addresses.sorted(by: { $0.network.address < $1.network.address }) {
-      configured[entry.network.address] = copies(of: entry.network.address) + [entry]
+      configured[entry.network.address] =
+        interfaceAddresses(matching: entry.network.address) + [entry]
     }
   }
 
-  func copies(of address: IPAddress) -> [HostObservation.Address] { configured[address] ?? [] }
+  func interfaceAddresses(matching address: IPAddress) -> [HostObservation.Address] {
+    configured[address] ?? []
+  }
 
   func name(of index: Int32) -> String { links[index]?.name ?? "interface \(index)" }
 

@@ -45,7 +45,7 @@ struct PathProber {
     {
       check.hasRoute = true
       if let gateway = route.gateway, let link = host.links[route.link], link.hardware != nil,
-        host.copies(of: gateway).isEmpty
+        host.interfaceAddresses(matching: gateway).isEmpty
       {
         check.gateway = (gateway, link)
         watch((gateway, link))

@@ -24,7 +24,7 @@ struct TrafficCheck {
     }
     for target in translating.flatMap(\.targets) {
       guard let index = try queries.route(to: target.address), index != first.link.index,
-        let link = host.links[index], host.copies(of: target.address).isEmpty
+        let link = host.links[index], host.interfaceAddresses(matching: target.address).isEmpty
       else { continue }
       if try queries.value(of: .forwardingV4, on: link) == 0 { return link }
     }
@@ -79,7 +79,7 @@ struct TrafficCheck {
     _ target: PortForwardingRule.Target, of rule: PortForwardingRule, on channel: GuardChannel
   ) throws(HostNetworkError) -> BackendObservation {
     var seen = BackendObservation(rule.listener, target)
-    seen.isLocal = !host.copies(of: target.address).isEmpty
+    seen.isLocal = !host.interfaceAddresses(matching: target.address).isEmpty
     if seen.isLocal {
       guard rule.isDirect else {
         if !settings.allowsLocalRegistrations {

@@ -41,7 +41,8 @@ struct ForcedPinCoordinator: Sendable {
       (entry.service, entry.isLeaving) = (service, false)
       entries[address] = entry
     }
-    // An entry that still conflicts has been removed by the unapplied log.
+    // Service addresses cannot share an IP address or a unit. If one still conflicts, an
+    // unapplied log entry removes it.
     return entries.values.map { entry in
       var entry = entry
       if definitions.contains(where: { $1.conflicts(with: entry.service) }) {

@@ -68,7 +68,7 @@ package struct ServiceAddressTable: Sendable {
       let version =
         entries[service.address].flatMap { $0.isLeaving ? nil : $0.service.version }
         ?? ServiceAddress.absentVersion
-      guard expected ?? version == version else { return .refused(.serviceOutdated) }
+      guard expected ?? version == version else { return .refused(.addressChangedOrReleasing) }
       return define(service, retiringAt: index)
     case .confirm(let address, let confirmed):
       _ = entries.update(address) {
@@ -76,7 +76,7 @@ package struct ServiceAddressTable: Sendable {
       }
     case .removeVersion(let address, let expected):
       guard entries[address]?.service.version ?? expected == expected else {
-        return .refused(.serviceOutdated)
+        return .refused(.addressChangedOrReleasing)
       }
       return execute(.remove(address), at: index, time: time)
     case .remove(let address):
@@ -161,7 +161,7 @@ package struct ServiceAddressTable: Sendable {
         .filter { !service.addresses.contains($0) }
       retired.stopSeconds = max(entry.hold?.retired?.stopSeconds ?? 0, old.unit?.stopSeconds ?? 0)
       guard retired.addresses.count <= RetiredSettings.maxAddresses else {
-        return .refused(.serviceOutdated)
+        return .refused(.addressChangedOrReleasing)
       }
       entry.hold?.retired = retired
     }
@@ -169,7 +169,7 @@ package struct ServiceAddressTable: Sendable {
       address != service.address
         && other.hold?.retired?.addresses.contains(where: service.addresses.contains) == true
     }
-    guard !isReserved else { return .refused(.serviceOutdated) }
+    guard !isReserved else { return .refused(.addressChangedOrReleasing) }
     entry.service = service
     entry.isLeaving = false
     entries[service.address] = entry
