@@ -150,6 +150,15 @@ package final class SimulatedDisk: FileSystem {
     hasIgnoredDirectorySync || files.contains { $0.inode.hasIgnoredSync }
   }
 
+  /// Persists what ignored syncs left behind, as a disk that lies does in its own time.
+  package func writeBackIgnoredSyncs() {
+    for (_, inode) in files where inode.hasIgnoredSync { inode.sync() }
+    guard hasIgnoredDirectorySync else { return }
+    for change in unsyncedNames where !change.isAbandoned { Self.apply(change, to: &durableNames) }
+    unsyncedNames.removeAll { !$0.isAbandoned }
+    hasIgnoredDirectorySync = false
+  }
+
   /// Every file with its path, in the order of the paths.
   package var files: [(path: String, inode: SimulatedInode)] {
     names.keys.sorted().compactMap { path in

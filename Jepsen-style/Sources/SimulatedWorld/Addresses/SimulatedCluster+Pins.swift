@@ -9,6 +9,7 @@ internal import RaftCore
 internal import RaftTypes
 internal import Replica
 internal import SimulatedHosts
+internal import SimulatedStorage
 
 // The operator pins addresses, and confirms only what is true. `ExclusivityObserver` makes no
 // exception for pins.
@@ -52,6 +53,8 @@ extension SimulatedCluster {
     let address = serviceAddresses.pick(&clientRandom).address
     // A settled address lacks a holder only if there are too few hosts.
     guard let holder = assignment(of: address).map({ node($0.node) }) else { return }
+    // The power cuts below must not destroy a disk, or the quorum could never return.
+    for node in nodes where node.isUp { node.disk.writeBackIgnoredSyncs() }
     examinedPin = address
     defer { examinedPin = nil }
     let isForced = membership?.voters.count ?? 0 > 1 && clientRandom.chance(1, in: 2)
