@@ -1,7 +1,7 @@
 import AdminJSON
-import JSONText
 import ArgumentParser
 import ClientProtocol
+import JSONText
 import RaftTypes
 import Testing
 

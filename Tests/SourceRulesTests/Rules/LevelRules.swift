@@ -11,7 +11,7 @@ enum LevelRules {
   private static let gatekeepers = [
     "ReplicaState", "ForcedPinCoordinator", "Handshake", "PeerConnectionManager", "PeerTracker",
     "StoreMaintenance", "RequestContext+Upgrade", "HTTPServerGroup", "KeyValueClient+Cluster",
-    "MaintenanceReadiness",
+    "Handshake+Validation", "MaintenanceReadiness",
   ]
 
   /// Other code can name only the levels that `FeatureLevel` names, which are live ones.
