@@ -75,6 +75,7 @@ with_scratch() {
   [[ ! -L $programs ]] || rm "$programs"
   mkdir -p "$programs"
   (
+    # shellcheck disable=SC2030 # Only this build is testable.
     export QUOIN_BUILD=testable
     # For --version. A new value recompiles kvnode and kvctl, so only the shipped builds have it.
     if [[ $build_variant =~ ^(release|optimized)$ && -z ${QUOIN_COMMIT:-} ]] &&
@@ -175,6 +176,7 @@ link_programs() {
   touch "$programs/.began"
   # tsan_runtime.c can only wrap the functions of a shared runtime.
   if [[ $build_variant != tsan ]] && has_static_runtime; then
+    # shellcheck disable=SC2031 # It extends the caller's value.
     local -x QUOIN_BUILD="$QUOIN_BUILD static-runtime"
   fi
   QUOIN_TARGETS=$* swift_build

@@ -43,7 +43,7 @@ class UpgradeDrill:
     def run(self) -> None:
         cluster = self._cluster
         if not all(map(cluster.can_install, (_RELEASE_0_3, RELEASE))):
-            report_skip(f"the upgrade: needs {_RELEASE_0_3} and {RELEASE} in git and in QUOIN_RELEASED")
+            report_skip(f"the upgrade: needs {_RELEASE_0_3}, {RELEASE} in git and QUOIN_RELEASED")
             return
         with contextlib.ExitStack() as stack:
             stack.enter_context(cluster.traffic(cluster.server, "serve", 8081))
