@@ -10,10 +10,14 @@ permissions:
 jobs:
   build:
     strategy:
+      fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
+    env:
+      # The versions in scripts/packaging/swift-dependencies.txt.
+      QUOIN_EXACT_DEPENDENCIES: "1"
     container:
       image: swift:6.3-bookworm
       # buildah and the tests create namespaces, and the tests need orphans to be reaped.
@@ -36,6 +40,8 @@ jobs:
 
   publish:
     needs: build
+    # A release needs only x86-64. A build uploads its files last, so one that failed has none.
+    if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -43,6 +49,10 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           merge-multiple: true
+      - name: Require x86-64
+        run: ls quoin_*_amd64.deb
+      - name: Report a missing arm64
+        run: ls quoin_*_arm64.deb || echo "::warning::The arm64 job failed, so the draft has only x86-64."
       - run: sha256sum quoin* >SHA256SUMS
       - name: Draft the release
         env:

@@ -2,7 +2,7 @@
 # `scripts/package --image` replaces this stage with binaries that were built on the host.
 FROM docker.io/library/swift:6.3-bookworm AS build
 COPY . /src
-RUN /src/scripts/package --image-root /image
+RUN QUOIN_EXACT_DEPENDENCIES=1 /src/scripts/package --image-root /image
 
 # The image's binaries are stripped. To save their symbols, add: --target symbols --output DIR
 FROM scratch AS symbols

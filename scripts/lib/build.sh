@@ -88,11 +88,35 @@ with_scratch() {
   exec {lock}>&-
 }
 
+swift_resolve() { swift package --package-path "$root" --scratch-path "$scratch" resolve "$@" >&2; }
+
+# Prints a line "NAME VERSION" for each dependency that this checkout has resolved.
+resolved_versions() {
+  sed -nE 's/^ *"(identity|version|branch)" : "(.*)",?$/\2/p' "$root/Package.resolved" |
+    paste -d' ' - - | sort
+}
+
+# Prints the same for a release.
+release_versions() { grep '^[^#]' "$root/scripts/packaging/swift-dependencies.txt" | sort; }
+
+# Moves each dependency to the version of a release, and fails if any other remains.
+resolve_release_versions() {
+  local name version
+  while read -r name version; do
+    swift_resolve "$name" --version "$version" </dev/null ||
+      die "cannot resolve $name to $version: update scripts/packaging/swift-dependencies.txt"
+  done < <(comm -23 <(release_versions) <(resolved_versions))
+  diff <(release_versions) <(resolved_versions) >&2 ||
+    die "the resolved dependencies (>) differ from scripts/packaging/swift-dependencies.txt (<)"
+}
+
 # Fetches the dependencies, or checks out the versions that this checkout has resolved.
 resolve() {
-  [[ -e $scratch/checkouts/swift-nio-http2 ]] &&
-    cmp --silent "$root/Package.resolved" "$scratch/last.resolved" && return
-  swift package --package-path "$root" --scratch-path "$scratch" resolve >&2
+  if [[ ! -e $scratch/checkouts/swift-nio-http2 ]] ||
+    ! cmp --silent "$root/Package.resolved" "$scratch/last.resolved"; then
+    swift_resolve
+  fi
+  [[ -z ${QUOIN_EXACT_DEPENDENCIES:-} ]] || resolve_release_versions
   cp "$root/Package.resolved" "$scratch/last.resolved"
 }
 
@@ -157,6 +181,9 @@ build_facts() {
 # source directories.
 is_built() {
   local stamp=$programs/.built-$1
+  if [[ -n ${QUOIN_EXACT_DEPENDENCIES:-} ]]; then
+    [[ -e $root/Package.resolved && $(resolved_versions) == "$(release_versions)" ]] || return 1
+  fi
   [[ -x $programs/$1 && -e $stamp && $(<"$stamp") == "$(build_facts "$1")" ]] || return 1
   [[ -z $(find "$root"/Package.{swift,resolved} "$root"/{Sources,Jepsen-style/Sources} \
     "$root"/Tests/{RequestCost,ReplicaLoad} "$root/scripts/lib/build.sh" "${@:2}" \
