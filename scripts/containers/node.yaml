@@ -3,8 +3,8 @@
 node:
   data: /var/lib/quoin/data
 listen:
-  client: 0.0.0.0:7379
-  peer: 0.0.0.0:7380
+  client: "[::]:7379"
+  peer: "[::]:7380"
 cluster:
   secret: /etc/quoin-secret
 history:

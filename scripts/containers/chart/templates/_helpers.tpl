@@ -79,7 +79,7 @@ app.kubernetes.io/component: replica
 {{- $names := list $name $qualified (print $qualified ".svc") (print $qualified ".svc." .Values.clusterDomain) -}}
 {{- $_ := mergeOverwrite $config (dict
   "node" (dict "data" "/var/lib/quoin/data")
-  "listen" (dict "client" "0.0.0.0:7379" "peer" "0.0.0.0:7380")
+  "listen" (dict "client" "[::]:7379" "peer" "[::]:7380")
   "http" (dict "names" (concat $names (dig "http" "names" list $config)))
   "cluster" $cluster) -}}
 {{- if .Values.backups.enabled -}}
