@@ -55,6 +55,9 @@ tolerations: []
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
+# With RollingUpdate, an upgrade replaces the pods one at a time, and is refused if that would lose the
+# quorum. With OnDelete, a pod keeps its image and settings until you delete it.
+updateStrategy: RollingUpdate
 # Runs `kvctl cluster upgrade` after an upgrade, which then cannot be rolled back.
 raiseLevel: false
 # Set the IDs to null where the platform assigns them, as OpenShift does.

@@ -149,11 +149,15 @@ metadata:
   labels: {{- include "quoin.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: {{ $job.hooks }}
+    helm.sh/hook-weight: {{ $job.weight | default 0 | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: {{ $job.retries }}
+  {{- if not $job.isReadOnly }}
   # Below Helm's default timeout, so that nothing is changed after Helm has reported a failure.
   activeDeadlineSeconds: 240
+  {{- end }}
   template:
     metadata:
       labels:
