@@ -31,7 +31,8 @@ app.kubernetes.io/component: replica
 {{/* Helm reads on, off and no as booleans (YAML 1.1). Turns them back into kvnode's words. */}}
 {{- define "quoin.restoreWords" -}}
 {{- $onOff := dict "true" "on" "false" "off" -}}
-{{- $words := dict "reads.lease" $onOff "tls.clients" $onOff "tls.members" $onOff "tls.ask" (dict "false" "no") -}}
+{{- $words := dict "debug.coredumps" $onOff "health.moves" $onOff "reads.lease" $onOff
+  "tls.clients" $onOff "tls.members" $onOff "tls.ask" (dict "false" "no") -}}
 {{- range $name, $section := . -}}
 {{- if kindIs "bool" $section -}}
 {{- fail (printf "config.%s cannot be on or off; see CONFIGURATION.md for its values" $name) -}}
