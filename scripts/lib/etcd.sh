@@ -1,50 +1,22 @@
 # shellcheck shell=bash
 # The etcd that Quoin is compared with. Sourced after common.sh, never run.
+# shellcheck source=scripts/lib/debian.sh
+source "${root:?source common.sh first}/scripts/lib/debian.sh"
 
 # Newest first: Debian testing, then stable. Their binaries also run on Debian 12.
 etcd_suites=(forky trixie)
 
-# The URL of the Debian mirror that this machine's apt uses.
-debian_mirror() {
-  local mirror
-  # shellcheck disable=SC2016 # apt expands the field, not the shell.
-  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
-  printf '%s\n' "${mirror:-http://deb.debian.org/debian}"
-}
-
-# Unpacks the etcd packages of suite $1 into $2/root. apt keeps its state in $2, so the system's
-# sources and package lists do not change.
-unpack_etcd() (
-  local suite=$1 state=$2 package
-  local keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-  local apt=(apt-get -qq
-    -o "Dir::Etc::SourceList=$state/sources.list" -o "Dir::Etc::SourceParts=$state/empty"
-    -o "Dir::Etc::Preferences=$state/preferences" -o "Dir::Etc::PreferencesParts=$state/empty"
-    -o "Dir::State::Lists=$state/lists" -o "Dir::State::Status=$state/status"
-    -o "Dir::Cache=$state/cache" -o Acquire::Languages=none -o APT::Default-Release=)
-  # A caller's `if` disables errexit, so every step is checked.
-  mkdir -p "$state"/{empty,lists/partial,cache/archives/partial} && cd "$state" || return
-  : >status || return
-  printf 'deb [signed-by=%s target=Packages] %s %s main\n' \
-    "$keyring" "$(debian_mirror)" "$suite" >sources.list || return
-  "${apt[@]}" --error-on=any update || return
-  "${apt[@]}" download etcd-server etcd-client || return
-  for package in ./*.deb; do dpkg -x "$package" root || return; done
-  # A suite may come to need a newer C library than this system has.
-  root/usr/bin/etcd --version >/dev/null
-)
-
 # Prints the directory that holds etcd, etcdctl and etcdutl, and downloads them on first use.
 # Delete .build/etcd to get a newer version.
 fetch_etcd() {
-  local cache=${root:?source common.sh first}/.build/etcd suite state
+  local cache=$root/.build/etcd suite state
   for suite in "${etcd_suites[@]}"; do
     [[ ! -x $cache/bin/etcd ]] || break
     say "Fetching etcd from Debian $suite" >&2
     mkdir -p "$cache" && state=$(mktemp -d "$cache/apt.XXXXXX") || return
-    # apt downloads as an unprivileged user, which must be able to enter the directory.
-    chmod 755 "$state"
-    if unpack_etcd "$suite" "$state" >&2; then
+    # A suite may come to need a newer C library than this system has.
+    if unpack_from_suite "$suite" "$state" etcd-server etcd-client >&2 &&
+      "$state/root/usr/bin/etcd" --version >/dev/null; then
       # One rename, so that a concurrent or interrupted run never sees part of the binaries.
       mv -T "$state/root/usr/bin" "$cache/bin" || true
     fi

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # The disk image and the packages of the systemd-nspawn machines in scripts/trials/runbook_trial.
 # Sourced after common.sh, never run. Callers hold $cache/lock while they prepare either.
-# shellcheck source=scripts/lib/etcd.sh
-source "${root:?source common.sh first}/scripts/lib/etcd.sh"
+# shellcheck source=scripts/lib/debian.sh
+source "${root:?source common.sh first}/scripts/lib/debian.sh"
 
 cache=$root/.build/runbook-trial
 mkdir -p "$cache"
