@@ -54,11 +54,35 @@ missing_of() {
   done
 }
 
+# How long an installation waits for other package managers, such as those of a machine's first boot.
+apt_lock_seconds=600
+
+# apt_get DEADLINE ARGUMENT...: runs apt-get, and again while another program holds one of its locks,
+# until $SECONDS reaches DEADLINE. apt's own DPkg::Lock::Timeout is silent with -qq, and does not
+# cover the locks of the lists and the downloads.
+apt_get() {
+  local deadline=$1 errors status holder announced=false
+  errors=$(mktemp)
+  while true; do
+    status=0
+    LC_ALL=C apt-get -qq "${@:2}" >/dev/null 2>"$errors" || status=$?
+    holder=$(sed -n 's/^E: Could not get lock //p' "$errors")
+    if ((status == 0 || SECONDS >= deadline)) || [[ -z $holder ]]; then break; fi
+    $announced || say "Waiting up to $((deadline - SECONDS)) s for the lock $holder"
+    announced=true
+    sleep 2
+  done
+  cat "$errors" >&2
+  rm "$errors"
+  return "$status"
+}
+
 install() {
+  local deadline=$((SECONDS + apt_lock_seconds))
   say "Installing $*"
   export DEBIAN_FRONTEND=noninteractive
-  apt-get -qq update || say "apt-get update failed; trying with the lists at hand"
-  apt-get -qq install --yes --no-install-recommends "$@" >/dev/null
+  apt_get "$deadline" update || say "apt-get update failed; trying with the lists at hand"
+  apt_get "$deadline" install --yes --no-install-recommends "$@"
 }
 
 # Installs missing packages when run as root. Otherwise exits and prints the install command.
