@@ -16,6 +16,8 @@ _PAGE = "guides/RECIPES.md"
 _INSTALL_PAGE = "getting-started/INSTALL.md"
 _DNS = "DNS discovery with CoreDNS"
 _BACKUPS = "Encrypted off-site backups with rclone"
+_EXPIRY = "Expire old off-site backups"
+_RCLONE = "rclone --config /etc/quoin/rclone.conf"
 _RESTORE = "Restore from the encrypted copy"
 _RESTART = "systemctl daemon-reload && systemctl restart quoin-kvnode"
 _DROP_IN = "etc/systemd/system/quoin-kvnode.service.d/backup.conf"
@@ -115,7 +117,7 @@ class Recipes:
     def _wait_for_copy(self) -> None:
         """Waits until the off-site copy can restore every write made so far."""
         now = self.n1.must("date '+%F %T'").strip()
-        fetch = "rclone --config /etc/quoin/rclone.conf sync offsite: fetched"
+        fetch = f"{_RCLONE} sync offsite: fetched"
         verify = f"sleep 1 && {fetch} && kvctl restore fetched --at '{now}'"
         wait_until("the off-site copy", lambda: self.n1.run(verify).status == 0, 60)
 
@@ -128,6 +130,58 @@ class Recipes:
             data = path.read_bytes()
             if "." in path.name or not data.startswith(b"RCLONE") or _SECRET.encode() in data:
                 raise Failed(f"{path} is not encrypted")
+
+    def _wait_for_run(self) -> None:
+        """Waits for a run that begins after this call. An idle node runs the command ever less."""
+        self.n1.must("kvctl put shop/3 x")
+        self._wait_for_copy()
+
+    def _wait_for_failure(self, is_failing: bool) -> None:
+        wait_until(
+            f"backup.command to {'fail' if is_failing else 'succeed'}",
+            lambda: ("copy-backups" in self.n1.run("kvctl status").text) == is_failing,
+            60,
+        )
+
+    def incremental_copies(self) -> None:
+        remote = self._offsite / "quoin"
+        print("==> A failed run loses nothing", flush=True)
+        remote.chmod(0)
+        self.n1.must("kvctl put shop/3 x")
+        self._wait_for_failure(True)
+
+        print("==> A run does not list the remote", flush=True)
+        # The node's user can now look files up and write them, but not list them. Root still can.
+        remote.chmod(0o300)
+        self._wait_for_failure(False)
+        self._wait_for_copy()
+
+        print("==> A run skips the files that it has copied, but not a changed one", flush=True)
+        # These are no backups, so the node leaves them alone.
+        self.n1.must("cd /var/backups/quoin && echo 1 | tee same >changed")
+        self._wait_for_run()
+        self.n1.must(f"{_RCLONE} deletefile offsite:same")
+        # The same size, and a clock that has gone back.
+        self.n1.must("cd /var/backups/quoin && echo 2 >changed && touch -d '1 hour ago' changed")
+        self._wait_for_run()
+        if self.n1.must(f"{_RCLONE} cat offsite:changed") != "2\n":
+            raise Failed("the changed file was not copied")
+        if "same" in self.n1.must(f"{_RCLONE} lsf offsite:").split():
+            raise Failed("a run has looked at a file that was already copied")
+        self.n1.must("cd /var/backups/quoin && rm same changed")
+        self.n1.must(f"{_RCLONE} deletefile offsite:changed")
+        remote.chmod(0o755)
+
+    def expiry(self) -> None:
+        self.n1.must(f"touch -d '100 days ago' expired && {_RCLONE} copy expired offsite:")
+        ((_, command),) = self.book.commands(_EXPIRY)
+        # As if the backups had stopped.
+        rejected(self.n1, command.replace("--max-age 3d", "--max-age 3d --exclude '*.snapshot'"))
+        expect(self.n1.must(f"{_RCLONE} lsf offsite:"), "expired")
+        self.book.run(_EXPIRY)
+        if "expired" in self.n1.must(f"{_RCLONE} lsf offsite:"):
+            raise Failed("the old file has not expired")
+        self._wait_for_run()
 
     def sandbox(self) -> None:
         page = (self._options.docs / _PAGE).read_text()
@@ -206,6 +260,8 @@ def main() -> None:
         recipes.install()
         recipes.dns()
         recipes.backups()
+        recipes.incremental_copies()
+        recipes.expiry()
         recipes.sandbox()
         recipes.core_dump()
         recipes.restore()
