@@ -40,6 +40,8 @@ package struct Limits: Hashable, Sendable {
   /// How many unapplied entries a leader without memory or disk space searches for an earlier
   /// attempt of a rejected write (0.2 ms). With more entries, it reports the outcome as unknown.
   static let maxEntriesSearchedForRetry = 1024
+  /// How far a node below the live level looks into its unapplied entries for a raise.
+  static let levelLookaheadBytes = 64 << 10
   /// Maximum work spent applying entries per event-loop iteration, in `EntryApplyBudget` units
   /// (about 10 ms).
   package var workPerStep = 5000

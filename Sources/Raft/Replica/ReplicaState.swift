@@ -77,10 +77,16 @@ package struct ReplicaState: Sendable {
     return store.appliedIndex >= leadership.termStart && isLive
   }
 
-  /// Whether the node follows a leader of 0.4.0, which raises the level only on request.
+  /// Whether the node follows a leader of 0.4.0, which raises the level only on request. Under
+  /// load the log always has entries to apply, so only those of a raise count against that.
   package var awaitsUpgrade: Bool {
-    !isLive && core.leader != nil && !core.isLeader && hasAppliedInTerm
-      && store.appliedIndex == core.log.last.index
+    guard !isLive, core.leader != nil, !core.isLeader, hasAppliedInTerm, !isReplayingLog else {
+      return false
+    }
+    let (first, last) = (store.appliedIndex.next, core.log.last.index)
+    guard first <= last else { return true }
+    return !core.log.entries(from: first, through: last, limit: Limits.levelLookaheadBytes)
+      .contains { if case .level = $0.payload { true } else { false } }
   }
 
   var hasAppliedInTerm: Bool { core.log.term(at: store.appliedIndex) == core.term }
