@@ -58,13 +58,13 @@ package final class HTTP2Session {
     check(nghttp2_session_server_new2(&created, callbacks, owner, options))
     if let failure { throw failure }
     handle = created
-    let settings = [
+    var settings = [
       (NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, HTTP2Limits.streams),
       (NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, HTTP2Limits.streamWindow),
       (NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HTTP2Limits.headerListBytes),
-      // A client could make the priority tree expensive to maintain.
-      (NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1),
     ].map { nghttp2_settings_entry(settings_id: Int32($0.rawValue), value: UInt32($1)) }
+    // SETTINGS_NO_RFC7540_PRIORITIES: a client could make the priority tree expensive to maintain.
+    if nghttp2_has_extensible_priorities() != 0 { settings.append(.init(settings_id: 9, value: 1)) }
     submit { nghttp2_submit_settings($0, 0, settings, settings.count) }
     submit { nghttp2_session_set_local_window_size($0, 0, 0, Int32(HTTP2Limits.connectionWindow)) }
   }
@@ -137,9 +137,7 @@ package final class HTTP2Session {
   private func beginHeaders(_ frame: nghttp2_headers) {
     (headerListBytes, hasMalformedTrailer) = (0, false)
     guard frame.cat == NGHTTP2_HCAT_REQUEST else { return }
-    // Incremental streams share the connection equally. By default, the oldest would starve others.
-    var priority = nghttp2_extpri(urgency: UInt32(NGHTTP2_EXTPRI_DEFAULT_URGENCY), inc: 1)
-    submit { nghttp2_session_change_extpri_stream_priority($0, frame.hd.stream_id, &priority, 1) }
+    submit { nghttp2_make_incremental($0, frame.hd.stream_id) }
     delegate?.requestBegan()
   }
 

@@ -17,3 +17,26 @@ static inline void nghttp2_lift_flood_limits(nghttp2_option *options) {
   if (nghttp2_option_set_glitch_rate_limit)
     nghttp2_option_set_glitch_rate_limit(options, unlimited, unlimited);
 }
+
+// Version 1.49 added the priorities of RFC 9218. Without them, streams share the connection equally
+// by the default weights of RFC 7540.
+#if NGHTTP2_VERSION_NUM < 0x013100
+typedef struct {
+  uint32_t urgency;
+  int inc;
+} nghttp2_extpri;
+#endif
+int nghttp2_session_change_extpri_stream_priority(nghttp2_session *, int32_t,
+                                                  const nghttp2_extpri *, int)
+    __attribute__((weak));
+
+static inline int nghttp2_has_extensible_priorities(void) {
+  return nghttp2_session_change_extpri_stream_priority != NULL;
+}
+
+// Incremental streams share the connection equally. By default, the oldest would starve others.
+static inline int nghttp2_make_incremental(nghttp2_session *session, int32_t stream) {
+  const nghttp2_extpri priority = {.urgency = 3, .inc = 1};
+  if (!nghttp2_has_extensible_priorities()) return 0;
+  return nghttp2_session_change_extpri_stream_priority(session, stream, &priority, 1);
+}
