@@ -25,6 +25,36 @@ struct ConditionTests {
     #expect(harness.host.listened == [harness.host.links[0]])
   }
 
+  @Test("a host that cannot run a balancer's mode is no standby for it", arguments: [false, true])
+  func missingModule(isDirect: Bool) throws {
+    let harness = try GuardHarness.service()
+    var rule = try GuardFixtures.balancer()
+    rule.isDirect = isDirect
+    _ = try harness.open(.forward([rule]))
+    _ = try harness.change { $0.directModeProblem = "no module" }
+    #expect(harness.problem(.addressUsable) == (isDirect ? "no module" : ""))
+    _ = try harness.change { $0.directModeProblem = nil }
+    #expect(harness.problem(.addressUsable).isEmpty)
+  }
+
+  @Test("a limitation of balancers is no warning on other addresses", arguments: [false, true])
+  func limitation(hasBalancer: Bool) throws {
+    let harness = try GuardHarness.service(backend: hasBalancer ? "10.77.0.40" : nil)
+    _ = try harness.change { $0.limitation = "may reset" }
+    #expect(harness.conditions[.trafficPasses]?.reason == (hasBalancer ? "may reset" : ""))
+  }
+
+  @Test("a step of the wall clock opens the fences again, until the same deadline")
+  func clockStep() throws {
+    let harness = try GuardHarness.service()
+    try harness.acquire(1, for: .seconds(20))
+    let open = harness.host.fences
+    harness.host.fences = [:]
+    harness.reconciler.handle(.clockStepped)
+    _ = try harness.advance(.milliseconds(1))
+    #expect(!open.isEmpty && harness.host.fences == open)
+  }
+
   @Test("an interface is found by its alternative name")
   func alternativeName() throws {
     let harness = try GuardHarness(returnsReports: true)

@@ -31,6 +31,8 @@ final class FakeHostNetwork: HostNetwork {
   var defaultRoute: DefaultRoute?
   var neighbors: [(IPAddress, HardwareAddress)] = []
   var limitation: String?
+  /// Why the kernel lacks direct mode, if it does.
+  var directModeProblem: String?
   var solicited: [(address: IPAddress, destination: HardwareAddress?)] = []
   /// The addresses whose translations by other programs were deleted.
   private(set) var purged: [IPAddress] = []
@@ -127,6 +129,12 @@ final class FakeHostNetwork: HostNetwork {
     _ address: IPAddress, at destination: HardwareAddress?, from source: IPAddress, on link: Link
   ) {
     solicited.append((address, destination))
+  }
+
+  func limitation(hasTCPBalancer: Bool) -> String? { hasTCPBalancer ? limitation : nil }
+
+  func balancerProblem(_ family: IPAddress.Family, isDirect: Bool) -> String? {
+    isDirect ? directModeProblem : nil
   }
 
   func areRulesIntact() throws(HostNetworkError) -> Bool {

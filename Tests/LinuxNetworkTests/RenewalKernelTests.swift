@@ -51,7 +51,7 @@ extension KernelTests {
           .lastAnsweredProbeTime(until: deadline + .milliseconds(200))
         try lab.check(last < deadline && last + Self.lease / 2 > deadline, "it closes in time")
         try lab.check(Self.isSilent(vip, to: lab.hosts[1]), "it is closed")
-        try lab.check(holder.ruleset.limitation == nil, "nothing is reported")
+        try lab.check(holder.ruleset.limitation(hasTCPBalancer: true) == nil, "nothing is reported")
       }
     }
 
@@ -134,7 +134,9 @@ extension KernelTests {
           try holder.open()
           try lab.check(lab.hosts[1].isAnswered(about: vip), "it is open")
         }
-        try lab.check(holder.ruleset.limitation?.contains("transactions") == true, "it is reported")
+        try lab.check(
+          holder.ruleset.limitation(hasTCPBalancer: true)?.contains("transactions") == true,
+          "it is reported")
       }
     }
 

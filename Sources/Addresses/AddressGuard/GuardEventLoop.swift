@@ -30,7 +30,7 @@ final class GuardEventLoop {
     throws
   {
     (self.listener, self.signals, self.settings) = (listener, signals, settings)
-    network = try LinuxHostNetwork()
+    network = try LinuxHostNetwork(networks: settings.networks)
     network.pins = pins
     epoll = try EpollSet()
     watchdog = watchdogPeriod == .zero ? .distantFuture : BootClock.now()

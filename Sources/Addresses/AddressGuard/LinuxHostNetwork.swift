@@ -1,4 +1,6 @@
+import CProcess
 package import Determinism
+import Glibc
 package import GuardCore
 import LinuxNetwork
 package import NetworkTypes
@@ -19,6 +21,9 @@ package final class LinuxHostNetwork: HostNetwork {
   private let directBackends: DirectBackendResolver
   private let leftovers: LeftoverRemover
   private let firewall: FirewallInspector
+  private let balancers: BalancerSupport
+  /// Becomes readable when the wall clock is set.
+  private let clockSteps: Int32
   /// Where pin records are stored. If nil, pin requests are rejected.
   var pins: PinDirectory?
   /// This host's MAC addresses at the last observation. Frames from them are not conflicts.
@@ -27,7 +32,8 @@ package final class LinuxHostNetwork: HostNetwork {
   /// This host's own addresses at the last observation.
   private var ownSubnets: [IPNetwork] = []
 
-  package init() throws {
+  /// - Parameter networks: Those in which load balancers are allowed.
+  package init(networks: [IPNetwork] = []) throws {
     let socket = NFTablesSocket()
     do throws(NetworkError) {
       ruleset = try Self.rulesetIfSupported(socket)
@@ -42,7 +48,12 @@ package final class LinuxHostNetwork: HostNetwork {
     directBackends = DirectBackendResolver(addresses)
     leftovers = LeftoverRemover(sparing: addresses, socket)
     firewall = FirewallInspector(socket)
+    balancers = BalancerSupport(families: Set(networks.map(\.address.family)))
+    clockSteps = process_clock_steps()
+    guard clockSteps >= 0 else { throw SystemError("timerfd", code: -clockSteps) }
   }
+
+  deinit { close(clockSteps) }
 
   /// Removes what dead guards have left, and describes each thing removed.
   /// - Parameter addresses: unless empty, selects the guards that served one of them.
@@ -63,13 +74,16 @@ package final class LinuxHostNetwork: HostNetwork {
 
   /// When one of these is readable, call `events()`. They never change.
   package var descriptors: [Int32] {
-    [monitor.descriptor] + segments.descriptors + (ruleset.map { [$0.descriptor] } ?? [])
+    [monitor.descriptor, clockSteps] + segments.descriptors
+      + (ruleset.map { [$0.descriptor] } ?? [])
   }
 
   package func events() -> [HostNetworkEvent] {
     let frames = try? segments.receive()
     let changes = [monitor.takeChange(), ruleset?.takeChange() == true, frames == nil]
     var events: [HostNetworkEvent] = changes.contains(true) ? [.changed] : []
+    var expirations: UInt64 = 0
+    if read(clockSteps, &expirations, 8) < 0, errno == ECANCELED { events.append(.clockStepped) }
     for claim in frames?.claims ?? [] where !ownHardware.contains(claim.by) {
       events.append(.claimed(claim.address, by: claim.by))
     }
@@ -134,7 +148,13 @@ package final class LinuxHostNetwork: HostNetwork {
     }
   }
 
-  package var limitation: String? { ruleset?.limitation }
+  package func limitation(hasTCPBalancer: Bool) -> String? {
+    ruleset?.limitation(hasTCPBalancer: hasTCPBalancer)
+  }
+
+  package func balancerProblem(_ family: IPAddress.Family, isDirect: Bool) -> String? {
+    balancers.problem(family, isDirect: isDirect)
+  }
 
   package func areRulesIntact() throws(HostNetworkError) -> Bool {
     do { return try ruleset?.isIntact() ?? true } catch { throw HostNetworkError(error) }

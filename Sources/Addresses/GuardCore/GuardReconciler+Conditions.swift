@@ -47,6 +47,10 @@ extension GuardReconciler {
     if rules.isAbsent, !channel.forwarding.isEmpty {
       return "a load balancer needs the nftables fence, which this kernel lacks"
     }
+    for rule in channel.forwarding {
+      let problem = kernel.balancerProblem(channel.addresses[0].family, isDirect: rule.isDirect)
+      if let problem { return problem }
+    }
     return channel.health.placementProblem ?? rules.failure ?? channel.health.suspension?.reason
   }
 

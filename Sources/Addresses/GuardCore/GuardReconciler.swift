@@ -33,6 +33,8 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   var checkQueue: ArraySlice<GuardChannel> = []
   /// No channel has work before this time. Caching it keeps a renewal's cost constant.
   var channelDeadline = Instant.distantFuture
+  /// Set until the fences have their deadlines by the new wall clock.
+  private var hasClockStepped = false
   var periodicAnnouncementAllowedAt = Instant.immediately
 
   var host = HostSnapshot()
@@ -71,7 +73,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
 
   /// When `tick` must be called next. Any call may change it.
   package var nextDeadline: Instant {
-    guard checkQueue.isEmpty else { return .immediately }
+    guard checkQueue.isEmpty, !hasClockStepped else { return .immediately }
     return min(
       channelDeadline, observations.deadline, released.deadline, rules.updateAt, scans.deadline,
       relay.deadline, paths.deadline)
@@ -130,6 +132,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   package func handle(_ event: HostNetworkEvent) {
     switch event {
     case .changed: observations.request()
+    case .clockStepped: hasClockStepped = true
     case .claimed(let address, let other), .answered(let address, let other):
       relay.recordAnnouncement(of: address, by: other)
       paths.record(address, at: other, isAnswer: event == .answered(address, by: other))
@@ -144,6 +147,10 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   /// may answer a probe or extend a lease.
   package func tick() throws(AddressReleaseError) {
     let sliceEnd = kernel.now() + Limits.timeSlice
+    if exchange(&hasClockStepped, with: false) {
+      extendFences(of: channels.all)
+      try commit()
+    }
     if kernel.now() >= channelDeadline {
       channelDeadline = .distantFuture
       try advance(channels.all)

@@ -28,7 +28,9 @@ package protocol HostNetwork: AnyObject {
 
   /// A missing kernel feature that degrades the guard but stops no traffic, worded to follow "the
   /// host". Nil if there is none.
-  var limitation: String? { get }
+  func limitation(hasTCPBalancer: Bool) -> String?
+  /// Why the kernel cannot run such a load balancer, or nil if it can.
+  func balancerProblem(_ family: IPAddress.Family, isDirect: Bool) -> String?
 
   /// Whether this guard's rules are exactly as it installed them. Cheap enough for every claim.
   func areRulesIntact() throws(HostNetworkError) -> Bool
@@ -133,6 +135,8 @@ package enum HostNetworkEvent: Hashable, Sendable {
   /// Another program may have changed a link, an address, a route or the ruleset. This only makes
   /// the next observation sooner.
   case changed
+  /// The wall clock was set, which can close fences early.
+  case clockStepped
   /// An ARP or neighbor discovery frame shows that another host uses the address.
   case claimed(IPAddress, by: HardwareAddress)
   /// Like `claimed`, in a reply to this host, which shows that frames pass both ways.

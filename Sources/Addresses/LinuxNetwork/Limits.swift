@@ -111,4 +111,7 @@ enum Limits {
 
   /// The source ports chosen for a probe of a load balancer, in case some are in use.
   static let probePorts = 4
+
+  /// The pause before a sample load balancer that has failed is tried again.
+  static let sampleRetryPause = TimeSpan.seconds(10)
 }

@@ -67,7 +67,8 @@ package final class SimulatedHostNetwork: HostNetwork {
     }
   }
 
-  package var limitation: String? { nil }
+  package func limitation(hasTCPBalancer: Bool) -> String? { nil }
+  package func balancerProblem(_ family: IPAddress.Family, isDirect: Bool) -> String? { nil }
 
   package func areRulesIntact() throws(HostNetworkError) -> Bool {
     try beginQuery()

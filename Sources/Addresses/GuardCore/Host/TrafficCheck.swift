@@ -59,7 +59,7 @@ struct TrafficCheck {
   func warning(for channel: GuardChannel) throws(HostNetworkError) -> String? {
     guard channel.forwarding.contains(where: { !$0.isDirect && !$0.isUDP }),
       try queries.value(of: .looseTracking, on: nil) == 0
-    else { return kernel.limitation }
+    else { return kernel.limitation(hasTCPBalancer: channel.forwarding.contains { !$0.isUDP }) }
     return "breaks balanced connections when it takes over; set "
       + "net.netfilter.nf_conntrack_tcp_loose to 1"
   }

@@ -77,8 +77,10 @@ package final class GuardRuleset {
     return matches
   }
 
-  /// What this kernel cannot do as designed, and the consequence.
-  package var limitation: String? { renewals.problem ?? resets.problem }
+  /// What this kernel cannot do as designed for an address, and the consequence.
+  package func limitation(hasTCPBalancer: Bool) -> String? {
+    renewals.problem ?? (hasTCPBalancer ? resets.problem : nil)
+  }
 
   /// Whether the address has a fence that is closed now.
   package func isClosed(_ address: IPAddress) -> Bool {

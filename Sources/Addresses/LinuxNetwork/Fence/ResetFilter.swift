@@ -1,3 +1,4 @@
+import Glibc
 import NetworkTypes
 
 /// Keeps this host from resetting balanced connections between `nft flush ruleset` and the repair,
@@ -20,6 +21,8 @@ final class ResetFilter {
 
   private let table: NFTable
   private var members: Set<Member> = []
+  /// Cleared on Linux before 5.12. No operator can repair that, so it is no `problem`.
+  private var isSupported = true
   private(set) var problem: String?
 
   init(of owner: GuardID) {
@@ -32,7 +35,7 @@ final class ResetFilter {
   func update(to entries: [GuardRuleset.Entry], by socket: NetlinkSocket) {
     let wanted = Self.members(of: entries)
     if wanted.isEmpty { problem = nil }
-    guard wanted != members else { return }
+    guard isSupported, wanted != members else { return }
     var batch = NFTablesBatch(table)
     if members.isEmpty { addTable(in: &batch) }
     if wanted.isEmpty {
@@ -46,8 +49,10 @@ final class ResetFilter {
       }
     }
     do {
-      try socket.request(batch.messages, "update its filter of resets, which needs Linux 5.12")
+      try socket.request(batch.messages, "update its filter of resets")
       (members, problem) = (wanted, nil)
+    } catch .unsupported where members.isEmpty, .refused(_, EINVAL) where members.isEmpty {
+      isSupported = false
     } catch {
       problem = "may reset balanced connections when its firewall is reloaded (\(error))"
     }

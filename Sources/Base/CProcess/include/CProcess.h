@@ -60,6 +60,10 @@ int process_take_precedence(void);
 /// Blocks SIGTERM and SIGINT and returns a signalfd(2) for them, or a negated errno value.
 int process_signals(void);
 
+/// Returns a descriptor whose read fails with ECANCELED once after each step of the wall clock
+/// (timerfd_create(2)), or a negated errno value.
+int process_clock_steps(void);
+
 /// Ignores SIGHUP, SIGUSR1 and SIGUSR2. Log rotation and terminal hangups send them, and by default
 /// they terminate the process (signal(7)).
 void process_ignore_reload_signals(void);
