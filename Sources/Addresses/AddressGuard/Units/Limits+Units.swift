@@ -19,4 +19,7 @@ extension Limits {
   static let unitPacketsPerIteration = 64
   /// Replies that wait for a kvnode that is not reading. Beyond this, the connection is ended.
   static let unitReplyBacklog = 1024
+
+  /// The longest that a reboot lets a managed unit run while it waits for the handover.
+  static let shutdownDelaySeconds = 30
 }

@@ -22,9 +22,11 @@ final class LinuxUnitHost: UnitHost {
   private var nextReload = Instant(nanoseconds: 0)
   private var lastError: String?
   private var hasLoggedKillError = false
+  private var order: ShutdownOrder
 
   init(_ unit: String) {
     (self.unit, canonicalName, inspector) = (unit, unit, UnitInspector(unit))
+    order = ShutdownOrder(unit)
   }
 
   /// The descriptors to poll before calling `advance`. If one is nil, call it without waiting.
@@ -115,6 +117,7 @@ final class LinuxUnitHost: UnitHost {
     canonicalName = snapshot.units.first?.name ?? unit
     snapshot.jobError = jobError
     sockets = snapshot.sockets
+    order.update(snapshot.units.map(\.name), isActive: snapshot.units.first?.state == .active)
     snapshot.isPackageManagerRunning = Self.isPackageManagerRunning
     do throws(SystemError) {
       if let hierarchy = inspector.hierarchy {

@@ -4,9 +4,9 @@ import Glibc
 import LinuxNetwork
 internal import ProcessSupport
 
-/// A run of systemctl that is polled, never waited for.
+/// A run of systemctl or systemd-run that is polled, never waited for.
 final class SystemctlCommand {
-  private let verb: String
+  private let name: String
   private let process: ChildProcess
   private let deadline: Instant
   private let reader: Int32
@@ -16,13 +16,16 @@ final class SystemctlCommand {
   /// Becomes readable when there is progress. Nil once only the exit status is outstanding.
   var descriptor: Int32? { isAtEnd ? nil : reader }
 
-  init(_ arguments: [String], timeout: TimeSpan = Limits.systemctlTimeout) throws(SystemError) {
+  init(
+    _ arguments: [String], program: String = "systemctl",
+    timeout: TimeSpan = Limits.systemctlTimeout
+  ) throws(SystemError) {
     var ends: [Int32] = [-1, -1]
     guard pipe(&ends) == 0 else { throw SystemError("cannot create a pipe for systemctl") }
     defer { close(ends[1]) }
     _ = fcntl(ends[0], F_SETFL, O_NONBLOCK)
     let invocation = ProcessInvocation(
-      ["systemctl", "--no-ask-password"] + arguments,
+      [program, "--no-ask-password"] + arguments,
       environment: ["NOTIFY_SOCKET": nil, "SYSTEMD_COLORS": "0", "SYSTEMD_LOG_LEVEL": "err"])
     do throws(SpawnError) {
       process = try ChildProcess(invocation, as: .task, log: "/proc/self/fd/\(ends[1])")
@@ -30,7 +33,10 @@ final class SystemctlCommand {
       close(ends[0])
       throw SystemError(message: error.description)
     }
-    (verb, reader, deadline) = (arguments.first ?? "", ends[0], BootClock.now() + timeout)
+    (name, reader, deadline) = (
+      program == "systemctl" ? "systemctl \(arguments.first ?? "")" : program, ends[0],
+      BootClock.now() + timeout
+    )
   }
 
   deinit {
@@ -42,16 +48,16 @@ final class SystemctlCommand {
   func result() throws(SystemError) -> String? {
     let status = process.exitStatus()
     let code = UnitFileAccess.drain(reader, into: &output)
-    guard code == 0 || code == EAGAIN else { throw SystemError("systemctl \(verb)", code: code) }
+    guard code == 0 || code == EAGAIN else { throw SystemError(name, code: code) }
     isAtEnd = code == 0
     guard let status else {
       if BootClock.now() < deadline { return nil }
-      throw SystemError(message: "systemctl \(verb) timed out")
+      throw SystemError(message: "\(name) timed out")
     }
     let text = String(decoding: output, as: UTF8.self)
     guard status == .exited(0) else {
       throw SystemError(
-        message: "systemctl \(verb): \(text.split(separator: "\n").last ?? "failed")")
+        message: "\(name): \(text.split(separator: "\n").last ?? "failed")")
     }
     return text
   }
