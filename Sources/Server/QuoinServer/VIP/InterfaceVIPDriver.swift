@@ -5,6 +5,7 @@ import ClientProtocol
 import Determinism
 import GuardProtocol
 import HTTPAPI
+import LinuxNetwork
 import Logging
 import NIOCore
 import NetworkTypes
@@ -25,6 +26,12 @@ final class InterfaceVIPDriver: VIPDriver {
   private lazy var drainer = VIPConnectionDrainer(listeners)
   private var listener: StandbyVIPListener?
   private var problem = VIPProblemReporter()
+  /// Why vipguard cannot tell whether traffic passes.
+  private var guardDoubt: String?
+  /// The addresses outside this host's subnets that no client has reached here. Only a route makes
+  /// them reachable, and the host cannot see whether the routers have one.
+  private var unproven: [IPAddress] = []
+  private var proven: Set<IPAddress> = []
   private var started: EventLoopPromise<Void>?
   private var released: EventLoopPromise<Void>?
   /// Set while a release waits for TCP resets to be sent to clients. They must go out first,
@@ -109,12 +116,28 @@ final class InterfaceVIPDriver: VIPDriver {
     if !isReleasing { released.take()?.succeed() }
   }
 
+  private func reportDoubt() {
+    let outside = unproven.first.map {
+      "\($0) is in none of this host's subnets, and no client has connected to it; correct "
+        + "vip.address, unless routers send it to this network"
+    }
+    submit(.addressUnverified(guardDoubt ?? outside))
+  }
+
   private func handle(_ report: HostingReport) {
     switch report {
-    case .vip(let event): submit(.address(event))
+    case .vip(let event):
+      submit(.address(event))
+      guard case .claimed = event else { break }
+      unproven = hello.addresses.map(\.address).filter {
+        !proven.contains($0) && HostInterface.reaching($0) == nil
+      }
+      reportDoubt()
     case .vipTier(let tier): submit(.addressLeasePolicy(VIPConfiguration.leasePolicy(tier, times)))
     case .vipProblem(let reason): problem.update(reason, log, submit)
-    case .vipUnverified(let reason): submit(.addressUnverified(reason))
+    case .vipUnverified(let reason):
+      guardDoubt = reason
+      reportDoubt()
     case .path(let report): submit(.path(report))
     case .servesVIP(true): listeners.admitToVirtualAddress()
     case .servesVIP(false):
@@ -132,7 +155,11 @@ final class InterfaceVIPDriver: VIPDriver {
 
 extension InterfaceVIPDriver: VIPConnectionObserver {
   func opened(local: SocketAddress, remote: SocketAddress) {
-    if let flow = Flow(local, remote) { submit(.flows(opened: [flow], closed: [])) }
+    guard let flow = Flow(local, remote) else { return }
+    submit(.flows(opened: [flow], closed: []))
+    guard flow.remote != flow.local, let index = unproven.firstIndex(of: flow.local) else { return }
+    proven.insert(unproven.remove(at: index))
+    reportDoubt()
   }
 
   func closed(local: SocketAddress, remote: SocketAddress) {
