@@ -41,6 +41,18 @@ struct QuotaTests {
     #expect(store.apply(.put(put("a/1"))).outcome == .put(previous: nil))
   }
 
+  @Test("from level 7 no quota rejects the restart lock, which stores little", arguments: [6, 7])
+  func restartLock(level: Int) {
+    var store = Store()
+    store.raise(to: level == 6 ? .oldestLive : .newest)
+    store.apply(.quota(Quota(prefix: bytes(""), keys: 0)))
+    func accepts(_ key: String, size: Int = 1) -> Bool {
+      store.apply(.put(put(key, size))).outcome == .put(previous: nil)
+    }
+    #expect(!accepts("quoin/restart/1", size: 100) && !accepts("quoin/other"))
+    #expect((0..<40).count { accepts("quoin/restart/\($0)") } == (level == 6 ? 0 : 16))
+  }
+
   @Test("history counts until it is compacted, and a deletion always works")
   mutating func history() {
     let quota = Quota(prefix: bytes("a/"), size: 206)

@@ -38,6 +38,9 @@ enum Limits {
   /// The offset between the nodes' deadlines for getting the restart lock. Five offsets plus the
   /// systemd unit's two-minute wait must stay below its `TimeoutStopSec`.
   static let restartDeadlineStagger = Duration.seconds(4)
+  /// The length of a `RestartSlot`, and the part of it in which a restart may begin.
+  static let restartSlotSeconds = 15
+  static let restartSlotOpenSeconds = 4
   static let restartLockRequestTimeout = Duration.seconds(3)
   static let restartLockPollInterval = Duration.milliseconds(250)
   /// How long `setup --founders` waits for a founder that does not respond, and for the cluster.

@@ -22,6 +22,8 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   package static let explicitAllKeysFlag = FeatureLevel(7)
   /// The first level at which an address's fencing token comes from the time, not the log index.
   package static let timeBasedFencingTokens = FeatureLevel(7)
+  /// The first level at which a quota does not reject the restart lock.
+  package static let restartLockBeyondQuotas = FeatureLevel(7)
 
   @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }
   public var description: String { "level \(number)" }

@@ -2,6 +2,9 @@ public import BinaryCodec
 
 /// Limits on the keys under a prefix.
 public struct Quota: Hashable, Sendable {
+  /// The name of the lock with which nodes take turns to restart.
+  package static let restartLock = "quoin/restart"
+
   public var prefix: Bytes
   /// The bytes of keys and values, including their retained history.
   public var size: UInt64?

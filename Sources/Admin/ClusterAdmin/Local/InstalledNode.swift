@@ -1,3 +1,4 @@
+package import AdminSupport
 internal import Glibc
 package import KeyValueClient
 internal import NetworkTypes
@@ -15,6 +16,15 @@ package enum InstalledNode {
   /// Returns the installed node's configuration, or nil if it is missing or unreadable.
   static func find() -> BasicNodeConfiguration? {
     (try? ConfigurationFile(path: configuration)).flatMap(BasicNodeConfiguration.init)
+  }
+
+  /// Whether a node is configured. Throws if its file does not say where it runs.
+  package static func exists() throws(CommandFailure) -> Bool {
+    guard try Paths.exists(configuration) else { return false }
+    guard location == nil else { return true }
+    var problem = "\(configuration) lacks a valid node.id, node.data, listen.client or listen.peer"
+    do { _ = try ConfigurationFile(path: configuration) } catch { problem = "\(error)" }
+    throw CommandFailure("cannot find this machine's node: \(problem)")
   }
 
   /// Where the installed node serves clients, and its data directory, even while it is stopped.

@@ -22,14 +22,14 @@ package final class RestartTurn {
 
   private enum Attempt {
     case granted(warnings: [String])
-    /// Another node has the turn.
+    /// Another node has the turn, or may have it.
     case busy(String)
     case blocked(String)
     /// The cluster cannot grant a turn.
     case unavailable(String, isFinal: Bool)
   }
 
-  private static let lock = "quoin/restart"
+  private static let lock = Quota.restartLock
 
   private let node: NodeID
   private let monitor: any ProgressMonitor
@@ -41,6 +41,7 @@ package final class RestartTurn {
   private var lease: HeldLease?
   /// The commit index of the previous status.
   private var commit: LogIndex?
+  private var slot: RestartSlot?
   /// Whether the restart proceeds without the cluster's restart lock.
   private var isWaived = false
   private var warned: Set<String> = []
@@ -165,9 +166,15 @@ package final class RestartTurn {
   }
 
   private func attempt(insisting: Bool) async -> Attempt {
+    var result: Attempt
+    do throws(ClientError) { result = try await judge(insisting: insisting) } catch {
+      // Users can overload a node, but that is no lack of a quorum.
+      guard error.code != .overloaded else { return .busy(error.message) }
+      let isFinal = [.unauthenticated, .permissionDenied].contains(error.code)
+      return .unavailable(error.message, isFinal: isFinal)
+    }
+    if case .unavailable = result { return result }
     do throws(ClientError) {
-      var result = try await judge(insisting: insisting)
-      if case .unavailable = result { return result }
       if let other = try await holder(), other != node {
         return .busy("node \(other.number) has the turn")
       }
@@ -181,8 +188,15 @@ package final class RestartTurn {
       return result
     } catch {
       guard error.code != .locked else { return .busy("another node has the turn") }
-      let final: [ClientError.Code] = [.diskFull, .memoryFull, .unauthenticated, .permissionDenied]
-      return .unavailable(error.message, isFinal: final.contains(error.code))
+      guard lease == nil, case .granted(let warnings) = result, let slot else {
+        return .busy(error.message)
+      }
+      let cause = "the restart lock cannot be taken (\(error.message))"
+      guard slot.isOpen(atSecond: time(nil)) else {
+        return .busy("\(cause), so the nodes take turns by the clock")
+      }
+      warn("\(cause); the next node may restart in \(Limits.restartSlotSeconds) s, if that is safe")
+      return .granted(warnings: warnings)
     }
   }
 
@@ -199,6 +213,7 @@ package final class RestartTurn {
       knowsMembers = true
     }
     let check = StopCheck(status)
+    slot = RestartSlot(of: node, in: status)
     let earlier = commit ?? .zero
     commit = status.nodes.map(\.commitIndex).max()
     guard check.assessment.quorum.hasLeaderAndQuorum else {

@@ -47,15 +47,16 @@ struct NodeTurnCommand: AsyncParsableCommand {
       }
     }
     guard geteuid() == 0 else { throw CommandFailure("run this as root", status: .usage) }
-    guard unit != nil || InstalledNode.location != nil else {
-      throw CommandFailure("this machine has no node: see kvctl setup", status: .usage)
-    }
-    let held: RestartTurn?
+    var held: RestartTurn?
     do {
+      guard try unit == .start || InstalledNode.exists() else {
+        throw CommandFailure("this machine has no node: see kvctl setup", status: .usage)
+      }
       held = try await RestartTurn.ofInstalledNode(
         isKept: unit == .start, monitor: TerminalProgressMonitor())
-    } catch {
-      throw CommandFailure(error.message, status: .negative)
+    } catch let failure as CommandFailure where failure.status != .usage {
+      guard turn.force else { throw CommandFailure(failure.message, status: .negative) }
+      TerminalProgressMonitor().warn("warning: \(failure.message); going on without a turn")
     }
     switch unit {
     case .stop:

@@ -1,5 +1,6 @@
 internal import BinaryCodec
 package import ClientProtocol
+internal import RaftTypes
 
 extension Store {
   package var quotas: [QuotaUsage] { contents.quotas.usage }
@@ -59,11 +60,25 @@ extension StoreView {
     }
   }
 
+  /// Whether the key is one of the few in the restart lock's queue, which no quota rejects.
+  private func joinsRestartLock(_ key: Bytes) -> Bool {
+    guard level >= .restartLockBeyondQuotas, key.starts(with: Self.restartQueue) else {
+      return false
+    }
+    let queued = KeyRange.prefix(Self.restartQueue).withBounds { live.stats(in: $0).records }
+    return queued < Limits.restartLockEntries
+  }
+
+  private static let restartQueue = Array("\(Quota.restartLock)/".utf8)[...]
+
   /// - Parameter total: Returns what the command adds to a quota, up to and including this put.
   func checkQuotas(
     _ key: Bytes, valueBytes: Int, total: (Int, QuotaTable.Amount) -> QuotaTable.Amount
   ) throws(StoreRejection) {
     var index = key.withUnsafeBytes { quotas.innermost(over: $0) }
+    if index >= 0, key.count + valueBytes <= Limits.restartLockEntryBytes, joinsRestartLock(key) {
+      return
+    }
     while index >= 0 {
       let (used, limit) = (quotas.used[index], quotas.limit(of: index))
       // Look up whether the key is new only if one command could reach the quota's key limit.
