@@ -50,6 +50,22 @@ package struct StopCheck: Sendable {
     node.isVoter && node.canStore && assessment.toleratedFailures == 0
   }
 
+  /// Why a rollout must wait that replaces the voters one at a time from the highest ID down, as a
+  /// StatefulSet does. Nil if it would cost no quorum that exists now.
+  package var rolloutObstacle: String? {
+    let voters = status.nodes.filter(\.isVoter).sorted { $0.id < $1.id }
+    guard voters.count > 2, voters.count(where: \.reachable) > voters.count / 2 else { return nil }
+    guard assessment.quorum.hasLeaderAndQuorum else { return leadershipObstacle }
+    guard assessment.toleratedFailures == 0 else { return nil }
+    guard let first = voters.firstIndex(where: { !$0.canStore }) else {
+      return "a voter is catching up"
+    }
+    // The rollout begins with these, and waits for them.
+    guard voters[first...].contains(where: \.canStore) else { return nil }
+    return "node \(voters[first].id.number) at \(voters[first].clientAddress) is unavailable, so "
+      + "the cluster has no quorum while another voter is replaced"
+  }
+
   /// What is still recovering from the previous stop, or nil if nothing.
   /// - Parameters:
   ///   - only: The node that was stopped, or nil for every voter.

@@ -15,9 +15,16 @@ struct ClusterWaitCommand: AsyncParsableCommand {
         kvctl cluster wait --timeout 2m
       """)
 
+  @Flag(
+    help: """
+      Only wait until the voters can be replaced from the highest ID down without losing a quorum, \
+      as in a Kubernetes rollout.
+      """)
+  var rollout = false
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
+    if rollout { return try await waitForRollout() }
     let client = try connection.client(dialer: Dialer())
     let deadline = ContinuousClock.now + connection.timeout.duration
     var readiness = MaintenanceReadiness()
@@ -30,6 +37,29 @@ struct ClusterWaitCommand: AsyncParsableCommand {
         check.status.nodes.contains(where: check.costsQuorum)
       {
         Terminal.printError("warning: the cluster has no quorum while another voter is stopped")
+      }
+      try await Task.sleep(for: .milliseconds(200))
+    }
+  }
+
+  /// Asks all endpoints, because one that is cut off sees no quorum although the others have one.
+  private func waitForRollout() async throws {
+    let dialer = Dialer()
+    let endpoints = try connection.resolved(dialer: dialer)
+    let deadline = ContinuousClock.now + connection.timeout.duration
+    var passes = 0
+    // A single status may lack a node that responded late.
+    while passes < 3 {
+      do throws(CommandFailure) {
+        let view = try await MergedClusterStatus.gather(
+          endpoints, timeout: min(connection.timeout.duration, .seconds(3)), dialer: dialer)
+        if let obstacle = StopCheck(view.status).rolloutObstacle {
+          throw CommandFailure("\(obstacle): see kvctl status")
+        }
+        passes += 1
+      } catch {
+        guard .now < deadline else { throw error }
+        passes = 0
       }
       try await Task.sleep(for: .milliseconds(200))
     }
