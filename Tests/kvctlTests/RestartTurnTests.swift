@@ -80,6 +80,54 @@ struct RestartTurnTests {
     #expect(outcome { $0.condition = .init(.down) } == "go")
   }
 
+  @Test("without the lock, no two nodes may begin a restart within ten seconds", arguments: [3, 5])
+  func slots(voters: Int) throws {
+    var status = cluster(voters: UInt64(voters))
+    let offsets = [0, 20, -7, 3, 0]
+    var starts: [(node: Int, second: Int)] = []
+    for index in 0..<voters {
+      status.nodes[index].details = NodeProcessInfo()
+      status.nodes[index].details?.clockOffsetSeconds = Int32(offsets[index])
+    }
+    for index in 0..<voters {
+      let slot = try #require(RestartSlot(of: status.nodes[index].id, in: status))
+      let open = (1000..<1000 + 15 * voters).filter { slot.isOpen(atSecond: $0 + offsets[index]) }
+      #expect(!open.isEmpty)
+      starts += open.map { (index, $0) }
+    }
+    for one in starts {
+      #expect(starts.allSatisfy { $0.node == one.node || abs($0.second - one.second) > 10 })
+    }
+  }
+
+  @Test(
+    "a rollout waits unless it begins with the voters that are down, or there is no quorum to lose",
+    arguments: [
+      (3, [], false), (3, [1], true), (3, [2], true), (3, [3], false), (3, [1, 2], false),
+      (5, [1], false), (5, [1, 5], true), (5, [4, 5], false), (1, [], false),
+    ] as [(UInt64, [Int], Bool)])
+  func rollout(voters: UInt64, down: [Int], waits: Bool) {
+    var status = cluster(voters: voters, dead: down.count)
+    for index in status.nodes.indices { status.nodes[index].reachable = !down.contains(index + 1) }
+    status.leader = status.nodes.first(where: \.reachable)?.id
+    for index in status.nodes.indices {
+      status.nodes[index].role = status.nodes[index].id == status.leader ? .leader : .follower
+    }
+    #expect((StopCheck(status).rolloutObstacle != nil) == waits)
+  }
+
+  @Test("the node's unit waits for the mount of its data, and names no path of its backups")
+  func mounts() throws {
+    func text(_ data: String, _ backups: String, isMounted: Bool = false) -> String? {
+      SystemdController.dropInText(data: data, backups: backups) { _ in isMounted }
+    }
+    #expect(text("/var/lib/quoin", "/var/backups/quoin") == nil)
+    let own = try #require(text("/var/lib/quoin", "/var/backups/quoin", isMounted: true))
+    #expect(own.contains("\nReadWritePaths=\n") && !own.contains("/var/backups"))
+    let both = try #require(text("/srv/quoin", "/mnt/nas/quoin"))
+    #expect(both.contains("RequiresMountsFor=/srv/quoin\n") && !both.contains("/mnt"))
+  }
+
   @Test("the last process gives the turn back, and a waiver ends with its process")
   func nesting() async throws {
     let path = "/tmp/quoin-turn-\(UInt64.random(in: 0 ... .max))"

@@ -15,24 +15,46 @@ package enum SystemdController {
   /// Whether systemd is running, by the same test as sd_booted(3).
   static var isPresent: Bool { access("/run/systemd/system", F_OK) == 0 }
 
-  /// Writes a systemd drop-in file that lets kvnode write to these directories and delays its start
-  /// until they are mounted.
-  static func allow(
-    _ directories: [String], in transaction: NodeSetupUndoLog
-  ) async throws(CommandFailure) {
-    let paths = directories.filter { path in
-      !defaultWritableDirectories.contains { path == $0 || path.hasPrefix($0 + "/") }
-    }.joined(separator: " ")
-    guard !paths.isEmpty || access(dropIn, F_OK) == 0 else { return }
+  /// Writes the drop-in that lets kvnode write to these directories, or removes one that it does
+  /// not need.
+  static func allow(data: String, backups: String?, in transaction: NodeSetupUndoLog)
+    async throws(CommandFailure)
+  {
+    let text = dropInText(data: data, backups: backups, isMounted: isOnOwnFileSystem)
+    guard text != nil || access(dropIn, F_OK) == 0 else { return }
     try await transaction.changeUnitFiles { () throws(CommandFailure) in
-      if paths.isEmpty {
-        try transaction.remove(dropIn)
+      if let text {
+        try transaction.write(text, to: dropIn)
       } else {
-        try transaction.write(
-          "# Written by kvctl setup.\n[Unit]\nRequiresMountsFor=\(paths)\n\n"
-            + "[Service]\nReadWritePaths=\(paths)\n", to: dropIn)
+        try transaction.remove(dropIn)
       }
     }
+  }
+
+  /// The node waits for the mount of its data, but never for that of its backups. Even an optional
+  /// `ReadWritePaths=` would: systemd looks the path up, which blocks on an automount or a silent
+  /// file server. So file permissions alone then decide what the node may write outside /usr and
+  /// /etc.
+  static func dropInText(data: String, backups: String?, isMounted: (String) -> Bool) -> String? {
+    func isWithin(_ parents: [String], _ path: String) -> Bool {
+      parents.contains { (path + "/").hasPrefix($0 + "/") }
+    }
+    var (unit, service) = ([String](), [String]())
+    if let backups, !isWithin(defaultWritableDirectories, backups) || isMounted(backups) {
+      service += ["ProtectSystem=full", "ReadWritePaths="]
+      if isWithin(["/usr", "/etc", "/boot"], backups) { service += ["ReadWritePaths=-\(backups)"] }
+    }
+    if !isWithin(defaultWritableDirectories, data) {
+      unit += ["RequiresMountsFor=\(data)"]
+      service += ["ReadWritePaths=\(data)"]
+    }
+    let lines = ["# Written by kvctl setup.", "[Unit]"] + unit + ["", "[Service]"] + service
+    return service.isEmpty ? nil : lines.joined(separator: "\n") + "\n"
+  }
+
+  private static func isOnOwnFileSystem(_ path: String) -> Bool {
+    var (own, system) = (stat(), stat())
+    return stat(path, &own) == 0 && stat("/var", &system) == 0 && own.st_dev != system.st_dev
   }
 
   /// Starts the node and returns once it is listening. On failure, throws with its last log line.

@@ -64,7 +64,7 @@ extension MachineSetup {
         "systemd is not running: \(!isNew && restarts ? "restart" : "start") the node "
           + "manually with: kvnode --config \(configuration.path)")
     }
-    try await SystemdController.allow(directories, in: transaction)
+    try await SystemdController.allow(data: directory, backups: revised[.backupTo], in: transaction)
     var isGuardRestarted = false
     try await hosting.apply(plan) {
       guard isGuardRestarted else { return }
