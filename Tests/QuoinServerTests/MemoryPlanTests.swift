@@ -25,9 +25,18 @@ struct MemoryPlanTests {
     #expect(message.hasSuffix("Give the node at least 800 MiB"))
   }
 
+  @Test("the limit stays below what the node can use, and only the hard limit stops it")
+  func limits() {
+    let throttled = MemoryPlan(nil, total: 8 << 30, high: 400 << 20)
+    #expect(throttled.limit == 300 << 20 && throttled.total == 8 << 30)
+    #expect(MemoryPlan(.bytes(2 << 30), total: 400 << 20).limit == 300 << 20)
+    #expect(MemoryPlan(.bytes(350 << 20), total: 400 << 20).limit == 350 << 20)
+  }
+
   @Test("memory is measured more often near the limit")
   func interval() {
-    var monitor = MemoryPressureMonitor(.bytes(1 << 30), total: 2 << 30)
+    var monitor = MemoryPressureMonitor(
+      .bytes(1 << 30), plan: MemoryPlan(.bytes(1 << 30), total: 2 << 30))
     _ = monitor.update(used: 0, available: nil)
     let far = monitor.interval
     _ = monitor.update(used: 1020 << 20, available: nil)

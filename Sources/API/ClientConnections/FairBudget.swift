@@ -7,19 +7,28 @@ internal import Synchronization
 /// request.
 package final class FairBudget: Sendable {
   package let resource: ClientResource
-  private let configured: FairShare
-  private let limit: Atomic<Int>
+  /// The limit while the budget is not frozen.
+  private let configured = Atomic(0)
+  private let limit = Atomic(0)
+  private let reserve = Atomic(0)
   private let total = Atomic(0)
 
   package init(_ resource: ClientResource, _ share: FairShare) {
-    (self.resource, configured) = (resource, share)
-    limit = Atomic(share.limit)
+    self.resource = resource
+    resize(to: share)
+  }
+
+  /// Revokes nothing that is in use.
+  package func resize(to share: FairShare) {
+    configured.store(share.limit, ordering: .relaxed)
+    limit.store(share.limit, ordering: .relaxed)
+    reserve.store(share.reserve, ordering: .relaxed)
   }
 
   package var used: Int { total.load(ordering: .relaxed) }
 
   package var share: FairShare {
-    FairShare(limit: limit.load(ordering: .relaxed), reserve: configured.reserve)
+    FairShare(limit: limit.load(ordering: .relaxed), reserve: reserve.load(ordering: .relaxed))
   }
 
   /// - Parameters:
@@ -41,7 +50,8 @@ package final class FairBudget: Sendable {
 
   /// Lowers the limit to what is in use now, but not below `minimum`. Nil restores it.
   package func freeze(atLeast minimum: Int?) {
-    limit.store(min(configured.limit, max(used, minimum ?? .max)), ordering: .relaxed)
+    let full = configured.load(ordering: .relaxed)
+    limit.store(min(full, max(used, minimum ?? .max)), ordering: .relaxed)
   }
 }
 

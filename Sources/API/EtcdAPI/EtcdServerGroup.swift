@@ -17,15 +17,23 @@ package final class EtcdServerGroup: Sendable {
 
   /// - Parameter memoryShare: The fraction of the default budgets that the node's memory allows.
   package init(accounts: ClientAccounts = ClientAccounts(), memoryShare: Double = 1) {
+    self.accounts = accounts
+    partialRequestBytes = FairBudget(.requestBytes, FairShare(limit: 0))
+    unsentBytes = FairBudget(.responseBytes, FairShare(limit: 0))
+    calls = SemaphoreCapacity(0, of: .requestBytes)
+    (responses, events) = (SemaphoreCapacity(0), SemaphoreCapacity(0))
+    resize(memoryShare: memoryShare)
+  }
+
+  package func resize(memoryShare: Double) {
     func scaled(_ bytes: Int, atLeast minimum: Int = Limits.minBudgetBytes) -> Int {
       max(minimum, Int(Double(bytes) * memoryShare))
     }
-    self.accounts = accounts
     let partial = scaled(Limits.partialRequestBytes, atLeast: Limits.minPartialRequestBytes)
-    partialRequestBytes = FairBudget(.requestBytes, FairShare(limit: partial))
-    unsentBytes = FairBudget(.responseBytes, FairShare(limit: scaled(Limits.nodeUnsentBytes)))
-    calls = SemaphoreCapacity(scaled(Limits.runningBytes), of: .requestBytes)
-    responses = SemaphoreCapacity(scaled(Limits.nodeResponseBytes))
-    events = SemaphoreCapacity(scaled(Limits.nodeEventBytes))
+    partialRequestBytes.resize(to: FairShare(limit: partial))
+    unsentBytes.resize(to: FairShare(limit: scaled(Limits.nodeUnsentBytes)))
+    calls.resize(to: scaled(Limits.runningBytes))
+    responses.resize(to: scaled(Limits.nodeResponseBytes))
+    events.resize(to: scaled(Limits.nodeEventBytes))
   }
 }

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -95,6 +96,22 @@ int child_spawn(const struct child_plan *plan, enum child_role role, pid_t *pid)
   return spawn(plan, role, pid, NULL);
 }
 
+// Makes the kernel kill a program and its descendants before the node, which is usually larger. The
+// child cannot do this itself: until its exec is complete, it is as undumpable as the node, and so
+// its files in /proc belong to root.
+static void offer_to_oom_killer(pid_t pid) {
+  char path[40];
+  snprintf(path, sizeof path, "/proc/%d/oom_score_adj", pid);
+  int file = open(path, O_WRONLY | O_CLOEXEC);
+  for (int attempt = 0; file < 0 && errno == EACCES && attempt < 5; attempt++) {
+    usleep(100);
+    file = open(path, O_WRONLY | O_CLOEXEC);
+  }
+  if (file < 0) return;
+  dprintf(file, "1000");
+  close(file);
+}
+
 int child_start_announced(const struct child_plan *plan, bool is_silent,
                           struct child_launch *launch) {
 #ifdef SYS_close_range
@@ -113,6 +130,7 @@ int child_start_announced(const struct child_plan *plan, bool is_silent,
   pid_t pid;
   int code = spawn(&own, child_subreaper, &pid, launch);
   close(null);
+  if (code == 0) offer_to_oom_killer(pid);
   return code;
 }
 

@@ -16,7 +16,7 @@ final class SemaphoreCapacity: Sendable {
   }
 
   let resource: ClientResource
-  private let share: FairShare
+  private let limit: Atomic<Int>
   private let taken = Atomic(0)
   /// Counted apart from `taken`, so that light users neither wait for the queue nor starve it.
   private let takenFromReserve = Atomic(0)
@@ -25,9 +25,16 @@ final class SemaphoreCapacity: Sendable {
   private let waiters = Mutex<[Waiter]>([])
 
   init(_ limit: Int, of resource: ClientResource = .responseBytes) {
-    (share, self.resource) = (FairShare(limit: limit), resource)
+    self.limit = Atomic(limit)
+    self.resource = resource
   }
 
+  func resize(to limit: Int) {
+    self.limit.store(limit, ordering: .relaxed)
+    release(0)
+  }
+
+  private var share: FairShare { FairShare(limit: limit.load(ordering: .relaxed)) }
   var used: Int { taken.load(ordering: .sequentiallyConsistent) }
   var hasWaiters: Bool { isContended.load(ordering: .sequentiallyConsistent) }
 

@@ -96,7 +96,7 @@ extension ClientConnection {
     if body.readableBytes == 0 {
       body = part
     } else {
-      if let length = request.fields.contentLength { body.reserveCapacity(length) }
+      // Reserving the declared length would cost memory that is not charged, with huge pages.
       body.writeImmutableBuffer(part)
     }
     charge.amount += part.readableBytes

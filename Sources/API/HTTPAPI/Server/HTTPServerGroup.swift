@@ -37,6 +37,14 @@ package final class HTTPServerGroup: Sendable {
     unsentBytes = FairBudget(.responseBytes, FairShare(limit: limits.totalUnsentBytes))
   }
 
+  /// Applies those of `limits` that depend on the node's memory.
+  package func resize(to limits: Limits) {
+    connections.resize(
+      to: FairShare(limit: limits.connections, reserve: limits.lightUserConnections))
+    bufferedBytes.resize(to: FairShare(limit: limits.inFlightBytes))
+    unsentBytes.resize(to: FairShare(limit: limits.totalUnsentBytes))
+  }
+
   /// Takes the best free slot for a new connection. Nil if the connection must be closed at once.
   /// - Parameter isPreferred: Whether the client's address has few connections.
   func acquireSlot(isLocal: @autoclosure () -> Bool, isPreferred: Bool) -> ConnectionSlot? {

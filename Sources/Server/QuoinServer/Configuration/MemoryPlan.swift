@@ -5,9 +5,11 @@ import Replica
 
 /// Divides a node's memory. The data may take `limit`, and the budgets for requests, responses and
 /// the log share the rest.
-struct MemoryPlan: Sendable {
-  /// The machine's memory or the cgroup's limit.
+struct MemoryPlan: Equatable, Sendable {
+  /// The machine's memory or the cgroup's hard limit, at which the kernel kills the node.
   let total: UInt64
+  /// What the node can use without being throttled.
+  private let usable: UInt64
   /// `memory.limit`, in bytes.
   let limit: UInt64
   /// The fraction of the default budgets that fits beside the data.
@@ -21,10 +23,17 @@ struct MemoryPlan: Sendable {
   /// While the data leaves room, connections and watches may each take about half of the memory.
   private static let (connectionBytes, watchBytes) = (64 << 10, 8 << 10)
 
-  init(_ configured: MemoryLimit?, total: UInt64 = MemoryUsage.total) {
-    self.total = total
-    limit = (configured ?? Self.defaultLimit).bytes(of: total)
-    headroom = Int(clamping: max(total - min(limit, total), total / 8))
+  /// Reads the limits that apply now.
+  init(_ configured: MemoryLimit?) {
+    self.init(configured, total: MemoryUsage.total, high: CgroupLimits().memoryHigh)
+  }
+
+  init(_ configured: MemoryLimit?, total: UInt64, high: UInt64? = nil) {
+    (self.total, usable) = (total, min(total, high ?? .max))
+    let wanted = (configured ?? Self.defaultLimit).bytes(of: usable)
+    // A size that the node can never reach would not protect it.
+    limit = wanted > usable ? Self.defaultLimit.bytes(of: usable) : wanted
+    headroom = Int(clamping: max(usable - limit, usable / 8))
     share = min(1, Double(headroom) / Double(Self.fullHeadroom))
   }
 
@@ -43,15 +52,15 @@ struct MemoryPlan: Sendable {
     """
   }
 
-  var watches: Int { min(ClientAccounts.defaultWatches, Int(clamping: total) / Self.watchBytes) }
-  var streams: Int { min(ClientAccounts.defaultStreams, Int(clamping: total) / Self.watchBytes) }
+  var watches: Int { min(ClientAccounts.defaultWatches, Int(clamping: usable) / Self.watchBytes) }
+  var streams: Int { min(ClientAccounts.defaultStreams, Int(clamping: usable) / Self.watchBytes) }
 
   /// - Parameter descriptors: The file descriptors for client connections.
   func httpLimits(descriptors: Int) -> HTTPAPI.Limits {
     var limits = HTTPAPI.Limits()
     let divisor = HTTPAPI.Limits.lightUserDivisor
     limits.connections = min(
-      limits.connections, Int(clamping: total) / Self.connectionBytes,
+      limits.connections, Int(clamping: usable) / Self.connectionBytes,
       descriptors * divisor / (divisor + 1))
     limits.inFlightBytes = scaled(limits.inFlightBytes, atLeast: 2 * limits.bodyBytes)
     // Leave room for at least the largest response page, encoded in Base64.

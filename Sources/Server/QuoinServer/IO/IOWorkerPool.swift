@@ -14,7 +14,7 @@ final class IOWorkerPool {
   let listeners: ClientListeners
   let router: ReplicaLinkRouter
   let accounts: ClientAccounts
-  private let plan: MemoryPlan
+  private var plan: MemoryPlan
   private let loop: any EventLoop
   private let shared: IOWorker.Shared
   /// Each box is filled and emptied on its own loop.
@@ -46,6 +46,17 @@ final class IOWorkerPool {
   var credentials: CredentialCache { shared.credentials }
 
   func setLevel(_ level: FeatureLevel) { shared.http.level = level }
+
+  /// Fits the clients' budgets to another amount of memory.
+  func resize(to plan: MemoryPlan, isMemoryLow: Bool) {
+    self.plan = plan
+    shared.http.resize(
+      to: plan.httpLimits(descriptors: FileDescriptorLimit.forClients(ioThreads: workers.count)))
+    shared.etcd.resize(memoryShare: plan.share)
+    accounts.watches.resize(to: FairShare(limit: plan.watches))
+    accounts.streams.resize(to: FairShare(limit: plan.streams))
+    setMemoryLow(isMemoryLow)
+  }
 
   /// While memory is low, stops connections, watches and streams from growing beyond their default
   /// limits scaled by `MemoryPlan.share`.

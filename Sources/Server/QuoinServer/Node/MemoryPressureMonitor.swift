@@ -2,7 +2,7 @@ import NIOCore
 
 /// Detects when a node must stop accepting data to avoid the OOM killer.
 struct MemoryPressureMonitor {
-  let plan: MemoryPlan
+  var plan: MemoryPlan
   private let isConfigured: Bool
   private(set) var isUnderPressure = false
   /// When to measure again: before the fastest writers can have used up what is left.
@@ -12,8 +12,8 @@ struct MemoryPressureMonitor {
   /// memory is available and the node itself uses more than 1/10 of the total.
   private static let (minFreeDivisor, largeUsageDivisor): (UInt64, UInt64) = (20, 10)
 
-  init(_ configured: MemoryLimit?, total: UInt64) {
-    (plan, isConfigured) = (MemoryPlan(configured, total: total), configured != nil)
+  init(_ configured: MemoryLimit?, plan: MemoryPlan) {
+    (self.plan, isConfigured) = (plan, configured != nil)
   }
 
   var effectiveLimit: UInt64 { plan.limit }

@@ -44,6 +44,7 @@ final class Node: RunningNode {
   private var isReloading = false
   private var isMemoryHigh = false
   private var nextPurge = NIODeadline.distantPast
+  private var nextLimitCheck = NIODeadline.distantPast
   private var nextMemoryCheck: Scheduled<Void>?
   private let relocation: MemberAddressUpdater?
   private let security: NodeTLSManager
@@ -61,7 +62,7 @@ final class Node: RunningNode {
     self.security = security
     files = disk.files
     damaged = disk.recovery.damaged
-    memory = MemoryPressureMonitor(configuration.memory, total: MemoryUsage.total)
+    memory = MemoryPressureMonitor(configuration.memory, plan: MemoryPlan(configuration.memory))
     let identity = disk.recovery.identity
     let target = NIOLoopBoundBox<ReplicaLoop<PosixFileSystem, PeerConnectionManager>?>(
       nil, eventLoop: loop)
@@ -75,7 +76,7 @@ final class Node: RunningNode {
     let settings = ReplicaSettings(configuration, disk)
     snapshots = SnapshotWorkers(
       on: disk.files, storage: storage, mailbox: mailbox, chunkBytes: settings.limits.chunkBytes,
-      log: log, hasRoom: Self.roomForSnapshot(memory.plan, ended, log))
+      log: log, hasRoom: Self.roomForSnapshot(configuration.memory, ended, log))
     scans = KVStoreBackgroundThreads(mailbox)
     var random = SystemRandomNumberGenerator()
     hub = PeerConnectionManager(
@@ -116,10 +117,10 @@ final class Node: RunningNode {
   }
 
   private static func roomForSnapshot(
-    _ plan: MemoryPlan, _ ended: EventLoopPromise<NodeExitReason>, _ log: Logger
+    _ limit: MemoryLimit?, _ ended: EventLoopPromise<NodeExitReason>, _ log: Logger
   ) -> @Sendable () -> Bool {
     {
-      guard MemoryUsage.used ?? 0 >= plan.loadingLimit else { return true }
+      guard MemoryUsage.used ?? 0 >= MemoryPlan(limit).loadingLimit else { return true }
       log.notice("the leader's snapshot does not fit beside the old data: restarting to load it")
       ended.succeed(.reload)
       return false
@@ -201,7 +202,21 @@ final class Node: RunningNode {
     replica.enqueue(.stop)
   }
 
+  /// Follows a cgroup's limits, which can change at any time.
+  private func checkMemoryLimits() {
+    nextLimitCheck = .now() + .seconds(1)
+    let plan = MemoryPlan(configuration.memory)
+    guard plan != memory.plan else { return }
+    if plan.limit != memory.effectiveLimit {
+      log.notice(
+        "the memory available to this node has changed: memory.limit is \(plan.limit >> 20) MiB")
+    }
+    (memory.plan, gateway.memoryLimit) = (plan, plan.limit)
+    workers.resize(to: plan, isMemoryLow: memory.isUnderPressure)
+  }
+
   private func watchMemory() {
+    if .now() >= nextLimitCheck { checkMemoryLimits() }
     checkMemory()
     nextMemoryCheck = loop.scheduleTimer(in: memory.interval) { [weak self] in
       self?.watchMemory()

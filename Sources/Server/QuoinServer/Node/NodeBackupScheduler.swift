@@ -29,7 +29,6 @@ final class NodeBackupScheduler {
   private var scheduler: BackupScheduler
   private let directory: String
   private let workers: Workers
-  private let memoryLimit: UInt64
   private let loop: any EventLoop
   private let log: Logger
   private var command: BackupCommandRunner?
@@ -41,7 +40,7 @@ final class NodeBackupScheduler {
     _ settings: BackupSettings, _ disk: DiskIdentity, data: String, gateway: ClientAPIBackend,
     on loop: any EventLoop, log: Logger
   ) {
-    (directory, memoryLimit) = (settings.directory, gateway.memoryLimit)
+    directory = settings.directory
     (self.gateway, self.loop, self.log) = (gateway, loop, log)
     command = settings.command.map { BackupCommandRunner($0, directory: settings.directory) }
     let files = PosixFileSystem(root: directory)
@@ -84,7 +83,8 @@ final class NodeBackupScheduler {
   }
 
   private func nodeState() -> BackupJob.NodeState? {
-    guard let (end, view) = gateway?.replica?.replica.backup else { return nil }
+    guard let memoryLimit = gateway?.memoryLimit, let (end, view) = gateway?.replica?.replica.backup
+    else { return nil }
     let used = MemoryUsage.used ?? memoryLimit
     let canDecode = used < memoryLimit / 3 && used < (MemoryUsage.available ?? .max) / 2
     // Backups stop before the disk is low. A snapshot takes at most as much space as memory.

@@ -9,6 +9,11 @@ struct CgroupLimits {
     }.min()
   }
 
+  /// The use above which the kernel throttles the process, in bytes; nil without such a limit.
+  var memoryHigh: UInt64? {
+    directories(of: "memory").compactMap { numbers($0, "memory.high").first }.min()
+  }
+
   /// The CPU quota in cores, rounded up; nil without a quota.
   var cores: Int? {
     directories(of: "cpu").compactMap { directory in
