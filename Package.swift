@@ -28,10 +28,9 @@ let settings =
   + (isFuzzing ? [.unsafeFlags(fuzzerFlags)] : [])
 
 // For the packaged binaries. A function that a system library lacks fails their start, instead of
-// its first call. The wrapper is in CBuildInfo, and the RPM has a library in lib/quoin.
-let portableFlags = ["-znow", "--wrap=hypotf", "-rpath=$ORIGIN/../lib/quoin"].flatMap {
-  ["-Xlinker", $0]
-}
+// its first call. The wrappers are in CBuildInfo, and the RPM has a library in lib/quoin.
+let portableFlags = ["-znow", "--wrap=hypotf", "--wrap=setpriority", "-rpath=$ORIGIN/../lib/quoin"]
+  .flatMap { ["-Xlinker", $0] }
 
 // Half of a simulation is allocation and reference counting. A process with one thread can use the
 // static runtime's non-atomic functions, without a second compilation.
@@ -151,6 +150,7 @@ let ioTargets: [Target] = [
     name: "CNghttp2", path: "Sources/Base/CNghttp2", providers: [.apt(["libnghttp2-dev"])]),
   .target(name: "CProcess", path: "Sources/Base/CProcess"),
   library("Sources/Base/ProcessSupport", ["Determinism"], external: ["CProcess"]),
+  library("Sources/Base/NameResolution", ["ProcessSupport"], external: nio),
   .target(
     name: "CBuildInfo", dependencies: ["CProcess"], path: "Sources/Base/CBuildInfo",
     cSettings: commit),
@@ -179,8 +179,10 @@ let ioTargets: [Target] = [
     external: nio + crypto + ["CZlib"]),
   library(
     "Sources/API/KeyValueClient",
-    base + ["AddressDefinition", "AdminJSON", "ClientProtocol", "JSONText", "NetworkTypes"],
-    external: http + tls),
+    base + [
+      "AddressDefinition", "AdminJSON", "ClientProtocol", "JSONText", "NameResolution",
+      "NetworkTypes", "ProcessSupport",
+    ], external: http + tls),
   library("Sources/Addresses/LinuxNetwork", ["Determinism", "NetworkTypes", "ProcessSupport"]),
   library(
     "Sources/Addresses/AddressGuard",
@@ -197,7 +199,8 @@ let ioTargets: [Target] = [
       "NetworkTypes", "NodeRuntime", "PeerProtocol", "DurableFiles", "ProcessSupport",
     ], external: nio + tls + log + ["CProcess"]),
   library(
-    "Sources/Server/PeerSockets", base + ["LoopEnvironment", "NetworkTypes", "PeerProtocol"],
+    "Sources/Server/PeerSockets",
+    base + ["LoopEnvironment", "NameResolution", "NetworkTypes", "PeerProtocol"],
     external: nio + log),
   library(
     "Sources/Server/NodeRuntime",
@@ -215,7 +218,7 @@ let ioTargets: [Target] = [
     external: nio + crypto),
   library(
     "Sources/Server/HostProbes",
-    base + ["ClientProtocol", "NetworkTypes", "PosixStorage", "WriteAheadLog"],
+    base + ["ClientProtocol", "NameResolution", "NetworkTypes", "PosixStorage", "WriteAheadLog"],
     external: nio),
   library("Sources/Server/LoopEnvironment", ["ClientServices", "Determinism"], external: nio),
   library("Sources/Server/NodeConfig", base + ["JSONText", "NetworkTypes"], external: ["CYAML"]),
@@ -232,6 +235,7 @@ let ioTargets: [Target] = [
       "LoopEnvironment", "NetworkTypes", "NodeConfig", "NodeRuntime", "PeerProtocol", "PeerSockets",
       "PosixStorage", "RaftCore", "Replica", "AddressOwnership", "WriteAheadLog", "AddressHosting",
       "AddressRuntime", "DurableFiles", "HostProbes", "ProcessSupport", "ClientConnections",
+      "NameResolution",
     ], external: nio + tls + concurrency + log + ["CProcess"]),
   library(
     "Sources/Admin/AdminSupport", base + ["ClientProtocol", "CommandFailures"], external: system),
@@ -243,7 +247,7 @@ let ioTargets: [Target] = [
     base + [
       "AdminSupport", "Backups", "Certificates", "ClientProtocol", "Credentials", "KeyValueStore",
       "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "DurableFiles",
-      "Epochs",
+      "Epochs", "NameResolution", "ProcessSupport",
     ], external: system),
   library(
     "Sources/Admin/ClusterAdmin",
@@ -251,7 +255,7 @@ let ioTargets: [Target] = [
       "AdminSupport", "GuardProtocol", "JSONText", "Certificates", "ChildProcesses",
       "ClientProtocol", "ClusterBootstrap", "KeyValueClient", "KeyValueStore", "LinuxNetwork",
       "NetworkTypes", "NodeConfig", "PosixStorage", "Replica", "WriteAheadLog", "AddressGuard",
-      "UnitSupervision", "DurableFiles", "HostProbes", "Epochs",
+      "UnitSupervision", "DurableFiles", "HostProbes", "Epochs", "NameResolution",
     ], external: nio + system + ["CProcess"]),
   library(
     "Sources/Admin/ClusterManifest",
@@ -347,6 +351,7 @@ let testTargets: [Target] = [
     exclude: ["baseline.txt"], swiftSettings: settings),
   library("Tests/TestTraits"),
   tests("Tests/SourceRulesTests"),
+  tests("Tests/NameResolutionTests", ["NameResolution"], external: nio),
   tests("Tests/BaseTypesTests", base + ["EntryFormat"]),
   tests("Tests/JSONTextTests", ["Determinism", "JSONText"]),
   tests("Tests/ClientProtocolTests", base + ["ClientProtocol", "ClusterHealth"]),
@@ -381,7 +386,8 @@ let testTargets: [Target] = [
     ]),
   tests(
     "Tests/AddressRuntimeTests",
-    ["Determinism", "NetworkTypes", "AddressHosting", "AddressRuntime"], external: nio + log),
+    ["ClientProtocol", "Determinism", "NetworkTypes", "AddressHosting", "AddressRuntime"],
+    external: nio + log),
   tests(
     "Tests/vipguardTests",
     base + [

@@ -111,7 +111,7 @@ struct CertificateDirectoryTests {
       let end = now + 180 * Self.day
       let certificates = try NodeCertificates(options(data), at: end)
       #expect(certificates.servingProblem(at: end - 1) == nil)
-      #expect(certificates.servingProblem(at: now - Self.day)?.contains("not valid before") == true)
+      #expect(certificates.servingProblem(at: Date(timeIntervalSince1970: 60)) == nil)
       let problem = try #require(certificates.servingProblem(at: end))
       #expect(problem.contains("expired at 2027-07-14T08:00:00Z"))
       #expect(certificates.refresh(since: nil, at: end) == [.notServing(problem)])
@@ -160,7 +160,8 @@ struct CertificateDirectoryTests {
       let (own, users) = (data + "/own.pem", data + "/users.pem")
       let ca = try CertificateAuthority(at: now - Self.day)
       func install(issued: Date, validity: TimeInterval) throws {
-        let pair = try ca.issue(to: .user("web"), at: issued, validity: validity)
+        let pair = try ca.issue(
+          to: .user("web"), at: issued, validity: validity, validFrom: issued - 3600)
         try SecretFile.write(pair.chainText + pair.keyText, to: own, isSecret: true)
         let people = try CACertificate(CertificateAuthority(at: now))
         try SecretFile.write(people.text, to: users, isSecret: false)
@@ -189,14 +190,16 @@ struct CertificateDirectoryTests {
     try LoadedCertificates(TLSOptions(directory: directory, node: 3, hosts: []))
   }
 
-  @Test("a certificate that was issued while the clock was ahead is replaced")
-  func clockAhead() throws {
+  @Test("an earlier release's certificate is replaced, without ending sooner by a wrong clock")
+  func clockBehind() throws {
     try TemporaryDirectory.use { data in
-      let directory = try makeDirectory(in: data)
-      _ = try NodeCertificates(options(data), at: now + 150 * Self.day)
-      #expect(try contents(directory).presented.isNotYetValid(at: now))
-      _ = try NodeCertificates(options(data), at: now)
-      #expect(try !contents(directory).presented.isNotYetValid(at: now))
+      let (directory, early) = (try makeDirectory(in: data), Date(timeIntervalSince1970: 60))
+      let dated = try #require(try directory.ca())
+        .issue(to: .node(3, since: 0), hosts: options(data).hosts, at: now, validFrom: now)
+      try directory.write(dated)
+      _ = try NodeCertificates(options(data), at: early)
+      let renewed = try contents(directory).presented
+      #expect(!renewed.isNotYetValid(at: early) && renewed.expiry == dated.expiry)
     }
   }
 

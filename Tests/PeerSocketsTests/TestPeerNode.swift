@@ -69,11 +69,11 @@ final class TestPeerNode: Sendable {
 
   /// Binds `port` of 127.0.0.1, 0 for any, and returns the one bound.
   func listen(_ port: Int = 0) async throws -> Int {
-    let address = try #require(PeerAddress("127.0.0.1:\(port)"))
+    let address = try SocketAddress(ipAddress: "127.0.0.1", port: port)
     let bound = try await loop.flatSubmit { [state, loop] in
       state.value?.hub.listen(on: address) ?? loop.makeFailedFuture(ClosedError())
     }.get()
-    return try #require(bound?.port)
+    return try #require(bound.port)
   }
 
   func close() async throws {

@@ -47,7 +47,8 @@ final class CertificateValidityTests {
     try await cluster.stop()
     let company = try CertificateAuthority(at: Date() - 86_400)
     func install(on node: UInt64, issued: TimeInterval) throws {
-      let pair = try company.issue(to: .user("store"), at: Date() + issued, validity: 3600)
+      let pair = try company.issue(
+        to: .user("store"), at: Date() + issued, validity: 3600, validFrom: Date() + issued - 3600)
       try write(pair.chainText + pair.keyText, to: "\(node).pem")
     }
     var servers: [Server] = []

@@ -24,7 +24,7 @@ groups:
       - alert: QuoinProblem
         # The codes that have no alert of their own.
         expr: >-
-          max by (job, code) (quoin_health_problems{code=~"files_lost|files_rewritten|rejected|link_down|network_slow|disk_slow|cpu_slow|writes_slow|disk_error|audit_failing|log_blocked|clients_closed|disk_hung|disk_low|log_corrupt|state_corrupt|state_differs|memory_low|duplicate_node|settings_differ|restart_pending|tls_reload_failed|clock_skew|snapshot_failed|vip_unverified|vip_no_standby"})
+          max by (job, code) (quoin_health_problems{code=~"files_lost|files_rewritten|rejected|link_down|network_slow|disk_slow|cpu_slow|writes_slow|disk_error|audit_failing|log_blocked|clients_closed|disk_hung|disk_low|log_corrupt|state_corrupt|state_differs|memory_low|duplicate_node|settings_differ|restart_pending|tls_reload_failed|name_unresolved|clock_skew|snapshot_failed|vip_unverified|vip_no_standby"})
         for: 5m
         labels: {severity: warning}
         annotations:

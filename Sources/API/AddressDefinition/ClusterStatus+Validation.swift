@@ -1,4 +1,5 @@
 package import ClientProtocol
+internal import Determinism
 internal import NetworkTypes
 internal import RaftTypes
 
@@ -6,7 +7,7 @@ extension ClusterStatus {
   /// Checks a service address against the cluster's own addresses.
   package func validate(_ service: ServiceAddress) throws(DefinitionError) {
     var used = nodes.flatMap { node in
-      node.knownAddresses.map { ($0, "an address of node \(node.id.number)") }
+      addresses(of: node).map { ($0, "an address of node \(node.id.number)") }
     }
     if let address = vip.flatMap({ host(of: $0.address) }) {
       used.append((address, "the cluster's own virtual IP"))
@@ -20,7 +21,7 @@ extension ClusterStatus {
     let eligible = nodes.filter { service.allows($0.id) && $0.details?.isWitness != true }
     for (index, balancer) in service.options.balancers.enumerated() where balancer.isDirect {
       for server in balancer.backends + [balancer.fallback].compactMap(\.self) {
-        for node in eligible where node.knownAddresses.contains(server.address) {
+        for node in eligible where addresses(of: node).contains(server.address) {
           throw DefinitionError(
             server == balancer.fallback ? "fallback" : "backends",
             "\(server.endpoint) is on node \(node.id.number), which may hold the address and so "
@@ -30,10 +31,13 @@ extension ClusterStatus {
       }
     }
   }
-}
 
-extension NodeStatus {
-  fileprivate var knownAddresses: [IPAddress] { [clientAddress, peerAddress].compactMap(host) }
+  /// Includes the addresses of its host names, which the node that made this status has resolved.
+  private func addresses(of node: NodeStatus) -> [IPAddress] {
+    [node.clientAddress, node.peerAddress].compactMap { HostPort($0)?.host }.flatMap { host in
+      IPAddress(host).map { [$0] } ?? nodes.flatMap { $0.details?.memberNames[host] ?? [] }
+    }
+  }
 }
 
 private func host(of endpoint: String) -> IPAddress? {

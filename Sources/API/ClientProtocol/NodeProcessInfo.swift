@@ -1,5 +1,6 @@
 package import BinaryCodec
 package import Determinism
+package import NetworkTypes
 package import RaftTypes
 
 /// Process and host information in a node's status. The durations are at most one second out of
@@ -21,6 +22,8 @@ package struct NodeProcessInfo: Hashable, Sendable {
   package var servesNoAddresses = false
   /// The members to which the node's latest attempt to connect has failed.
   package var failedLinks: [NodeID] = []
+  /// What the members' host names resolve to on this node. It is never encoded.
+  package var memberNames = SortedMap<String, [IPAddress]>()
   /// The voters to which this voter has a slow or lossy link.
   package var slowLinks = SortedMap<NodeID, LinkProblem>()
   /// The medians of the latest probes of the disk, and of the delays of the event loop's timer.

@@ -3,10 +3,14 @@ package import Certificates
 internal import FoundationEssentials
 internal import NetworkTypes
 package import NodeConfig
+import ProcessSupport
 
 extension CertificateAuthority {
   /// Generates the CA of a new cluster.
   package static func generate() throws(CommandFailure) -> CertificateAuthority {
+    guard !BootClock.isWallTimeUnset else {
+      throw CommandFailure("this machine's clock is years behind, so a new CA would expire early")
+    }
     do { return try CertificateAuthority(at: Date()) } catch { throw CommandFailure("\(error)") }
   }
 }
@@ -27,8 +31,8 @@ extension CertificateDirectory {
       try SecretFile.makeDirectory(path)
       try setDesiredModes(.on)
       try write(
-        ca, for: .node(node.id, since: since), hosts: [node.client.host, node.peer.host],
-        at: Date())
+        ca, for: .node(node.id, since: since),
+        hosts: [node.client.host, node.peer.host] + [node.name].compactMap(\.self), at: Date())
     } catch {
       throw CommandFailure("\(path): \(error)")
     }

@@ -212,7 +212,7 @@ package struct ClusterCreation {
     let members = nodes.map { node in
       Member(
         id: NodeID(node.id), incarnation: DiskIncarnation(random.next()),
-        peerAddress: node.peer.description, clientAddress: node.client.description)
+        peerAddress: "\(node.advertised.peer)", clientAddress: "\(node.advertised.client)")
     }
     let genesis = Entry(
       position: LogPosition(term: .zero, index: LogIndex(1)),

@@ -1,14 +1,16 @@
 internal import Certificates
 internal import DurableFiles
+import NameResolution
 internal import NodeConfig
 
 /// Classifies the entries of a node's directory by name.
 enum NodeDirectory {
   /// Whether the entry does not count as node data: the lock file, certificates, `lost+found`, a
-  /// `CopyMark`, an unfinished configuration file, or staged data that was never activated.
+  /// `CopyMark`, saved host names, an unfinished configuration file, or staged data that was never
+  /// activated.
   static func isNonData(_ name: String) -> Bool {
     ["lock", CertificateDirectory.name, lostAndFound].contains(name) || isStaging(name)
-      || [CopyMark.name, CopyMark.undecided].contains(where: name.hasPrefix)
+      || [CopyMark.name, CopyMark.undecided, NameResolver.savedFile].contains(where: name.hasPrefix)
       || name == BasicNodeConfiguration.name + DurableFile.partialSuffix
   }
 

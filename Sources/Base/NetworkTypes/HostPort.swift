@@ -48,6 +48,9 @@ package struct HostPort: Hashable, Sendable, CustomStringConvertible {
     self = parsed
   }
 
+  /// The same port on another host, if one is given.
+  package func at(_ other: String?) -> HostPort { HostPort(host: other ?? host, port: port) }
+
   /// Whether the host has at most 253 bytes, the length of the longest DNS name.
   package var fitsDNS: Bool { host.utf8.count <= 253 }
 

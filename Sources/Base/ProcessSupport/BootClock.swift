@@ -19,4 +19,7 @@ package enum BootClock {
     precondition(code == 0, "clock \(clock) cannot be read: errno \(errno)")
     return UInt64(max(0, time.tv_sec)) * 1_000_000_000 + UInt64(time.tv_nsec)
   }
+
+  /// Whether the wall clock shows a time before 2026, when no release existed.
+  package static var isWallTimeUnset: Bool { wallTime < 1_767_225_600 * 1_000_000_000 }
 }

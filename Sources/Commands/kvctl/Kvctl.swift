@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import CBuildInfo
 internal import CCrashReport
+import ClusterAdmin
 internal import Glibc
 
 /// The command-line client and admin tool for Quoin clusters.
@@ -77,6 +78,7 @@ struct Kvctl: AsyncParsableCommand {
     SecretArguments.hide(in: arguments)
     // A core dump would hold passwords, snapshots or the CA's key.
     if getenv("QUOIN_DEBUG_COREDUMPS").map({ String(cString: $0) }) != "on" { crash_dumps_forbid() }
+    LocalNode.shareSavedNames(local: DataDirectoryOptions.defaultData)
     do {
       var command = try parsed(arguments)
       if var command = command as? any AsyncParsableCommand {

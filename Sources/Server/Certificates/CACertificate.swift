@@ -67,14 +67,28 @@ package struct CACertificate: Equatable, Sendable {
     let parsed = anchors.map { try? Certificate(derEncoded: $0) }
     return try zip(anchors, parsed).map { der, ca in
       guard let ca, !parsed.contains(where: { $0?.subject == ca.issuer }) else { return der }
-      let kept = ca.extensions.filter { $0.oid != .X509ExtensionID.authorityKeyIdentifier }
-      return try Certificate(
-        version: ca.version, serialNumber: ca.serialNumber, publicKey: ca.publicKey,
-        notValidBefore: ca.notValidBefore, notValidAfter: ca.notValidAfter, issuer: ca.subject,
-        subject: ca.subject, extensions: Certificate.Extensions(kept),
-        issuerPrivateKey: .init(P256.Signing.PrivateKey())
-      ).derBytes
+      return try anchor(ca, validFrom: ca.notValidBefore).derBytes
     }
+  }
+
+  /// The cluster's CA as a trust anchor that a clock cannot be too early for. Earlier releases and
+  /// other tools date a CA from its creation.
+  static func backdated(_ ca: Certificate) throws -> Certificate {
+    ca.notValidBefore > Limits.validityStart ? try anchor(ca, validFrom: Limits.validityStart) : ca
+  }
+
+  /// The same for the CAs in a PEM text.
+  package static func backdated(_ text: String) throws -> String {
+    try CertificateKeyPair.text(CertificateKeyPair.certificates(text).map(backdated))
+  }
+
+  private static func anchor(_ ca: Certificate, validFrom start: Date) throws -> Certificate {
+    let kept = ca.extensions.filter { $0.oid != .X509ExtensionID.authorityKeyIdentifier }
+    return try Certificate(
+      version: ca.version, serialNumber: ca.serialNumber, publicKey: ca.publicKey,
+      notValidBefore: start, notValidAfter: ca.notValidAfter, issuer: ca.subject,
+      subject: ca.subject, extensions: Certificate.Extensions(kept),
+      issuerPrivateKey: .init(P256.Signing.PrivateKey()))
   }
 }
 

@@ -33,7 +33,7 @@ package struct CertificateAuthority: Sendable {
       }
       return try Certificate(
         version: .v3, serialNumber: .init(), publicKey: .init(key.publicKey),
-        notValidBefore: now - Limits.maxClockSkew, notValidAfter: now + Limits.caValidity,
+        notValidBefore: Limits.validityStart, notValidAfter: now + Limits.caValidity,
         issuer: name, subject: name,
         extensions: Certificate.Extensions {
           Critical(BasicConstraints.isCertificateAuthority(maxPathLength: 0))
@@ -53,9 +53,10 @@ package struct CertificateAuthority: Sendable {
   /// - Parameters:
   ///   - hosts: the subject alternative names.
   ///   - validity: in seconds. The default is that of node certificates.
+  ///   - start: by default, so early that no clock is behind it.
   package func issue(
     to identity: CertificateIdentity, hosts: [String] = [], at now: Date,
-    validity: TimeInterval? = nil
+    validity: TimeInterval? = nil, validFrom start: Date? = nil
   ) throws(CertificateManagementError) -> CertificateKeyPair {
     let leafKey = P256.Signing.PrivateKey()
     let expiry = min(now + (validity ?? Limits.nodeValidity), certificate.notValidAfter)
@@ -71,7 +72,7 @@ package struct CertificateAuthority: Sendable {
       let names = hosts.compactMap(SubjectAltName.init).map(\.generalName)
       let signed = try Certificate(
         version: .v3, serialNumber: .init(), publicKey: .init(leafKey.publicKey),
-        notValidBefore: now - Limits.maxClockSkew, notValidAfter: expiry,
+        notValidBefore: start ?? Limits.validityStart, notValidAfter: expiry,
         issuer: certificate.subject, subject: try identity.subject,
         extensions: try Certificate.Extensions {
           Critical(BasicConstraints.notCertificateAuthority)
@@ -107,9 +108,6 @@ package struct CertificateAuthority: Sendable {
         "it is an intermediate CA, but the cluster needs a self-signed one")
     }
     guard expiry > now else { throw CertificateManagementError("it has expired") }
-    guard certificate.notValidBefore <= now + Limits.maxClockSkew else {
-      throw CertificateManagementError("it is not valid yet, according to this machine's clock")
-    }
   }
 
   package var keyText: String { key.pemRepresentation + "\n" }

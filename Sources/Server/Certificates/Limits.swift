@@ -20,7 +20,9 @@ package enum Limits {
   /// How long before expiry the node warns about certificates that it cannot renew.
   package static let expiryWarningWindow: TimeInterval = 30 * day
 
-  static let maxClockSkew: TimeInterval = 3600
+  /// When the built-in CA's certificates become valid, so that no clock can be too early for them.
+  /// A machine without a battery boots in 1970, and its time server may be behind the cluster.
+  static let validityStart = Date(timeIntervalSince1970: 0)
 
   /// The maximum size of a certificate or key file. A typical chain is a few KiB.
   static let fileBytes = 1 << 20

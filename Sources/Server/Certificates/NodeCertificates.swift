@@ -169,7 +169,8 @@ package final class NodeCertificates: Sendable {
     // Skip renewal if the current certificate is still suitable. This includes a certificate that
     // is near expiry only because its CA is, since a new certificate could not be valid any longer.
     if let old, old.expiry > now + Limits.renewalWindow || old.expiry >= ca.expiry,
-      !old.isNotYetValid(at: now), old.chain.first?.issuer == ca.certificate.subject,
+      !old.isNotYetValid(at: Limits.validityStart),
+      old.chain.first?.issuer == ca.certificate.subject,
       needed.compactMap(SubjectAltName.init).allSatisfy({ known.contains($0.generalName) })
     {
       return nil
@@ -181,7 +182,9 @@ package final class NodeCertificates: Sendable {
     if case .node(_, let earlier)? = old?.identity { first = earlier }
     let issued = try ca.issue(
       to: .node(options.node, since: max(first, since ?? 0)),
-      hosts: all.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, at: now)
+      hosts: all.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, at: now,
+      // By a clock that is behind, the new certificate could be expired for all other nodes.
+      validity: max(Limits.nodeValidity, old?.expiry.timeIntervalSince(now) ?? 0))
     try options.directory.write(issued)
     return issued.expiry
   }

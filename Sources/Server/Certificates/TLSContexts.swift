@@ -40,7 +40,7 @@ struct TLSContexts: Sendable {
       "cannot load the certificates and keys; check the files in tls.certificate, tls.key and "
         + "tls.users"
     ) {
-      let ca = try contents.ca.map { try $0.derBytes }
+      let ca = try contents.ca.map { try CACertificate.backdated($0).derBytes }
       let signers = try ca + CACertificate.selfIssued(contents.userCA)
       let trust = Trust(
         clientCAs: Set(signers.map(VerifiedChain.authority)),

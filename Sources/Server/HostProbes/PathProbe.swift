@@ -2,6 +2,7 @@ package import ClientProtocol
 internal import Glibc
 package import NIOCore
 internal import NIOPosix
+import NameResolution
 internal import NetworkTypes
 package import RaftTypes
 
@@ -34,6 +35,7 @@ package struct PathProbe: Sendable {
     do {
       let parsed = try HostPort(parsing: address)
       let channel = try await ClientBootstrap(group: loop).connectTimeout(Limits.connectTimeout)
+        .resolving(parsed.host, port: parsed.port, on: loop)
         .connect(host: parsed.host, port: Int(parsed.port)).get()
       defer { channel.close(promise: nil) }
       return await [HostCheck(name, "connects to \(target)", peer: member.id)] + next(channel)

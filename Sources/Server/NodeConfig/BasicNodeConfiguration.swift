@@ -9,10 +9,17 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
   package var data: String?
   package var client: HostPort
   package var peer: HostPort
+  /// The host at which others reach the node, if it is not the one that it listens on.
+  package var name: String?
   /// The loopback virtual IP and port of a single-host cluster, if configured.
   package var virtualAddress: HostPort?
   /// Nil if the file does not say. `kvctl cluster up` then makes the choice.
   package var users: ListenUsers?
+
+  /// The addresses in the membership.
+  package var advertised: (client: HostPort, peer: HostPort) {
+    (client.at(name), peer.at(name))
+  }
 
   /// Whether only this machine can reach the node's addresses.
   package var isOnLoopback: Bool {
@@ -54,7 +61,7 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
     [
       (.nodeID, "\(id)"), (.nodeData, data ?? ""), (.listenClient, "\(client)"),
       (.listenPeer, "\(peer)"),
-    ]
+    ] + (name.map { [(.nodeName, $0)] } ?? [])
   }
 
   /// Nil if the ID or a listen address is missing or invalid.
@@ -72,6 +79,7 @@ package struct BasicNodeConfiguration: Equatable, Sendable {
       id: id, data: file[.nodeData].flatMap { $0.isEmpty ? nil : $0 }, client: client, peer: peer,
       virtualAddress: hasPort ? address(.vipAddress) : nil,
       users: file[.listenUsers].flatMap(ListenUsers.init))
+    name = file[.nodeName].flatMap { $0 == client.host ? nil : $0 }
   }
 
   package init(

@@ -31,7 +31,4 @@ enum Limits {
   /// The maximum encoded size of one frame body.
   static let frameBody = PeerProtocol.Limits.frameBody
   static let handshakeBody = PeerProtocol.Limits.handshakeBody
-
-  /// The maximum number of resolved addresses kept per host name.
-  static let addresses = 16
 }

@@ -4,6 +4,7 @@ internal import Glibc
 internal import LoopEnvironment
 internal import NIOCore
 internal import NIOPosix
+import NameResolution
 internal import PeerProtocol
 internal import RaftTypes
 
@@ -106,7 +107,9 @@ final class OutgoingPeerLink {
     }
     // Try one resolved address per attempt, and resolve again once all have been tried.
     guard addresses.isEmpty else { return connect(to: addresses.removeFirst()) }
-    PeerAddressResolver.addresses(of: address, on: hub.eventLoop).assumeIsolated().whenComplete {
+    let lookup = NameResolver.shared.addresses(
+      of: address.host, port: address.port, on: hub.eventLoop)
+    lookup.assumeIsolated().whenComplete {
       guard case .dialing = self.state else { return }
       switch $0 {
       case .success(let found):

@@ -1,6 +1,7 @@
 package import Determinism
 internal import Glibc
 package import Logging
+import LoopEnvironment
 package import NIOCore
 internal import NIOPosix
 package import PeerProtocol
@@ -32,7 +33,7 @@ package final class PeerConnectionManager: PeerLinks {
   private var random: SeededRandom
   private var members = SortedMap<NodeID, Member>()
   private var provisionalPeers = SortedMap<NodeID, PeerWithNewerMembership>()
-  private var listener: (any Channel)?
+  private var listeners: [any Channel] = []
   var links = SortedMap<PeerConnectionKey, OutgoingPeerLink>()
   /// TLS links that will replace outdated ones once they are open.
   var replacementLinks = SortedMap<PeerConnectionKey, OutgoingPeerLink>()
@@ -188,8 +189,11 @@ package final class PeerConnectionManager: PeerLinks {
 
   // MARK: Lifecycle
 
-  /// Starts listening and returns the bound address.
-  package func listen(on address: PeerAddress) -> EventLoopFuture<SocketAddress?> {
+  /// Starts listening on one more address, and returns it as bound.
+  /// - Parameter freely: See `ServerBootstrap.bindFreely`.
+  package func listen(on address: SocketAddress, freely: Bool = false)
+    -> EventLoopFuture<SocketAddress>
+  {
     eventLoop.preconditionInEventLoop()
     let bound = NIOLoopBound(self, eventLoop: eventLoop)
     var bootstrap = ServerBootstrap(group: eventLoop)
@@ -203,9 +207,10 @@ package final class PeerConnectionManager: PeerLinks {
     for (option, value) in SocketOptions.connection(timing) {
       bootstrap = bootstrap.childChannelOption(option, value: value)
     }
-    return bootstrap.bind(host: address.host, port: address.port).assumeIsolated().map {
-      if self.isClosed { $0.close(promise: nil) } else { self.listener = $0 }
-      return $0.localAddress
+    let channel = freely ? bootstrap.bindFreely(to: address) : bootstrap.bind(to: address)
+    return channel.assumeIsolated().map {
+      if self.isClosed { $0.close(promise: nil) } else { self.listeners.append($0) }
+      return $0.localAddress ?? address
     }.nonisolated()
   }
 
@@ -222,7 +227,7 @@ package final class PeerConnectionManager: PeerLinks {
     links = SortedMap()
     incomingConnections = SortedMap()
     pendingHandshakes = []
-    return listener?.close() ?? eventLoop.makeSucceededVoidFuture()
+    return .andAllSucceed(listeners.map { $0.close() }, on: eventLoop)
   }
 
   func jitter(_ draw: (inout SeededRandom) -> TimeSpan) -> TimeSpan { draw(&random) }

@@ -151,7 +151,7 @@ extension FileSystem {
 
 extension FileSystem {
   /// Replaces a small file, atomically and durably.
-  func replace(_ name: String, with bytes: [UInt8]) throws(LogError) {
+  package func replace(_ name: String, with bytes: [UInt8]) throws(LogError) {
     let partial = name + ".partial"
     do throws(FileSystemError) {
       try removeIfExists(partial)

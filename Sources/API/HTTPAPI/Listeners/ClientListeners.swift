@@ -40,8 +40,11 @@ package final class ClientListeners {
 
   /// Listens on a local address until `drain` is called. Completes with the bound address, or with
   /// the bind error, such as EADDRINUSE.
-  package func listen(on address: SocketAddress) -> EventLoopFuture<SocketAddress> {
-    open(.own, at: address)
+  /// - Parameter freely: See `ServerBootstrap.bindFreely`.
+  package func listen(on address: SocketAddress, freely: Bool = false)
+    -> EventLoopFuture<SocketAddress>
+  {
+    open(.own, at: address, freely: freely)
   }
 
   /// Starts the servers' timeout sweeps. `drain(within:)` stops them.
@@ -50,9 +53,9 @@ package final class ClientListeners {
   private var limits: Limits { distribution.group.limits }
 
   private func open(
-    _ kind: ListeningSocket.Kind, at address: SocketAddress
+    _ kind: ListeningSocket.Kind, at address: SocketAddress, freely: Bool = false
   ) -> EventLoopFuture<SocketAddress> {
-    let socket = ListeningSocket(kind, at: address, on: acceptor, events: events)
+    let socket = ListeningSocket(kind, at: address, freely: freely, on: acceptor, events: events)
     let validatesHost = names.isEnforced(on: address)
     sockets.append(socket)
     broadcast { $0.listeners.append(Listener(socket, validatesHost: validatesHost)) }

@@ -1,4 +1,5 @@
 internal import Glibc
+import LoopEnvironment
 internal import NIOCore
 internal import NIOPosix
 internal import Synchronization
@@ -38,6 +39,7 @@ final class ListeningSocket: Sendable {
   }
 
   let kind: Kind
+  private let bindsFreely: Bool
   /// Connections that were accepted, but that no server has adopted yet.
   let unadoptedCount = Atomic(0)
   private let openCount = Atomic(0)
@@ -49,9 +51,10 @@ final class ListeningSocket: Sendable {
   private let events: VIPConnectionEventQueue
 
   init(
-    _ kind: Kind, at address: SocketAddress, on loop: any EventLoop,
+    _ kind: Kind, at address: SocketAddress, freely: Bool, on loop: any EventLoop,
     events: VIPConnectionEventQueue
   ) {
+    bindsFreely = freely || kind == .standby
     (self.kind, self.loop, self.events) = (kind, loop, events)
     currentGeneration = Atomic(kind == .standby ? 1 : 0)
     state = Mutex(State(address: address))
@@ -81,7 +84,7 @@ final class ListeningSocket: Sendable {
   private func makeChannel(
     _ configuration: ConnectionDistributor.Configuration
   ) -> EventLoopFuture<any Channel> {
-    var bootstrap = ServerBootstrap(group: loop)
+    let bootstrap = ServerBootstrap(group: loop)
       .serverChannelOption(.backlog, value: Limits.backlog)
       .serverChannelOption(.maxMessagesPerRead, value: Limits.acceptBatch)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -99,8 +102,8 @@ final class ListeningSocket: Sendable {
             ConnectionDistributor(self, configuration))
         }
       }
-    if kind == .standby { bootstrap = bootstrap.serverChannelOption(.freeBind(address), value: 1) }
-    return bootstrap.bind(to: address).map { channel in
+    let bound = bindsFreely ? bootstrap.bindFreely(to: address) : bootstrap.bind(to: address)
+    return bound.map { channel in
       let (socket, bound) = (TCPSocket(channel), channel.localAddress)
       self.state.withLock { ($0.socket, $0.address) = (socket, bound ?? $0.address) }
       return channel
@@ -236,16 +239,5 @@ final class ListeningSocket: Sendable {
     if let exist = HalfOpenConnections.exist(at: address) { return exist }
     stop.failedQueries += 1
     return stop.failedQueries <= Limits.blindHandshakePasses
-  }
-}
-
-extension ChannelOption where Self == ChannelOptions.Types.SocketOption {
-  /// Lets a socket be bound to an address that this host does not have (IP_FREEBIND of ip(7),
-  /// IPV6_FREEBIND of ipv6(7)).
-  static func freeBind(_ address: SocketAddress) -> Self {
-    switch address.protocol {
-    case .inet6: .init(level: .ipv6, name: .init(rawValue: IPV6_FREEBIND))
-    case _: .init(level: .ip, name: .init(rawValue: IP_FREEBIND))
-    }
   }
 }

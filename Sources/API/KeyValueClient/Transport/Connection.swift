@@ -1,6 +1,7 @@
 package import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
+import NameResolution
 
 /// One keep-alive connection to one endpoint.
 package final class Connection: Sendable {
@@ -49,6 +50,7 @@ package final class Connection: Sendable {
             HTTPExchangeHandler(host: endpoint.description))
         }
       }
+      .resolving(endpoint.host, port: endpoint.port, on: loop)
       .connect(host: endpoint.host, port: Int(endpoint.port))
       .flatMapErrorThrowing { throw DialError(cause: $0) }
       .flatMap { TLSConnector.awaitHandshake(on: $0, within: timeout) }

@@ -2,6 +2,7 @@ internal import BinaryCodec
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
+import NameResolution
 
 /// A streaming HTTP response on a dedicated connection, read line by line with backpressure.
 final class HTTPLineStream: Sendable {
@@ -46,6 +47,7 @@ final class HTTPLineStream: Sendable {
                   target, body, host: endpoint.description, authorization, headPromise))
             }
           }
+          .resolving(endpoint.host, port: endpoint.port, on: loop)
           .connect(host: endpoint.host, port: Int(endpoint.port))
           .flatMapThrowing { channel in
             let handler = try channel.pipeline.syncOperations.handler(

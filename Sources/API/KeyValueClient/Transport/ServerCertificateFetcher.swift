@@ -1,6 +1,7 @@
 internal import NIOCore
 internal import NIOPosix
 internal import NIOSSL
+import NameResolution
 
 /// Fetches the certificate chain that a server presents, without trusting it.
 package enum ServerCertificateFetcher {
@@ -34,6 +35,7 @@ package enum ServerCertificateFetcher {
           try pipeline.addHandler(HandshakeFailureHandler(promise))
         }
       }
+      .resolving(endpoint.host, port: endpoint.port, on: loop)
       .connect(host: endpoint.host, port: Int(endpoint.port))
       .whenFailure { promise.fail($0) }
     do { return try await promise.futureResult.get() } catch {

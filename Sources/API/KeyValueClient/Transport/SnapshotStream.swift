@@ -3,6 +3,7 @@ internal import ClientProtocol
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
+import NameResolution
 internal import RaftTypes
 
 /// A snapshot download on a dedicated connection. It is streamed with backpressure because it may
@@ -45,6 +46,9 @@ struct SnapshotStream {
     do {
       return try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
         .connectTimeout(TimeAmount(connectTimeout))
+        .resolving(
+          endpoint.host, port: endpoint.port, on: MultiThreadedEventLoopGroup.singleton.any()
+        )
         .connect(host: endpoint.host, port: Int(endpoint.port)) { channel in
           channel.eventLoop.makeCompletedFuture {
             try encryption.add(to: channel, toward: endpoint)

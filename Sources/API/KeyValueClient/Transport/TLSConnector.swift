@@ -3,6 +3,7 @@ internal import Glibc
 internal import NIOCore
 internal import NIOSSL
 internal import NIOTLS
+import ProcessSupport
 internal import Synchronization
 
 /// Adds TLS to a client's connections, and caches the SSL context.
@@ -162,6 +163,10 @@ extension Error {
     if mentions("WRONG_VERSION_NUMBER", "HTTP_REQUEST") {
       return .tlsRejected(
         "the server does not speak TLS: use http://, and omit the CA and client certificate")
+    }
+    if mentions("CERTIFICATE_VERIFY_FAILED", "ALERT_CERTIFICATE_EXPIRED"), BootClock.isWallTimeUnset
+    {
+      return .tlsRejected("TLS fails because this machine's clock is years behind: set it")
     }
     if mentions("CERTIFICATE_VERIFY_FAILED") {
       return .tlsRejected(

@@ -52,18 +52,17 @@ package final class ClientCertificates: Sendable {
   /// the user root. The certificate is never stored. This grants no extra privilege, because anyone
   /// who can read the CA's key already has full control of the cluster.
   package init(of directory: CertificateDirectory, at now: Date) throws {
-    latest = Mutex(try Self.issue(from: directory, at: now))
-    let issued = Mutex(now)
+    let trusted = try TextFileReader.contents(of: directory.caFile)
+    latest = Mutex(try Self.root(by: try? directory.ca(), trusting: trusted, at: now))
+    let issued = Mutex((at: now, trusting: trusted))
     load = { previous, now in
       try issued.withLock { issued in
         // Use the absolute difference, because the clock may be set back.
-        let isOld = abs(now.timeIntervalSince(issued)) >= Limits.certificateReuse
-        guard try isOld || TextFileReader.contents(of: directory.caFile) != previous.authority
-        else {
-          return previous
-        }
-        let renewed = try Self.issue(from: directory, at: now)
-        issued = now
+        let isOld = abs(now.timeIntervalSince(issued.at)) >= Limits.certificateReuse
+        let trusted = try TextFileReader.contents(of: directory.caFile)
+        guard isOld || trusted != issued.trusting else { return previous }
+        let renewed = try Self.root(by: try? directory.ca(), trusting: trusted, at: now)
+        issued = (now, trusted)
         return renewed
       }
     }
@@ -93,17 +92,10 @@ package final class ClientCertificates: Sendable {
     return try TextFileReader.contents(of: path)
   }
 
-  private static func issue(from directory: CertificateDirectory, at now: Date) throws
-    -> ClientEncryption
-  {
-    try root(
-      by: try? directory.ca(), trusting: TextFileReader.contents(of: directory.caFile), at: now)
-  }
-
   private static func root(
     by ca: CertificateAuthority?, trusting trusted: String, at now: Date
   ) throws -> ClientEncryption {
-    var found = ClientEncryption(clusterCA: trusted)
+    var found = ClientEncryption(clusterCA: try CACertificate.backdated(trusted))
     if let ca {
       let root = try ca.issue(to: .user("root"), at: now, validity: Limits.certificateLifetime)
       found.certificate = try root.chainText

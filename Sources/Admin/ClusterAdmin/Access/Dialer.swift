@@ -98,12 +98,8 @@ package final class Dialer: Sendable {
   /// Returns the local listening sockets in `all` that could accept a connection to `endpoint`.
   static func sockets(_ all: [TCPListener], at endpoint: Endpoint) -> [TCPListener] {
     let candidates = all.filter { $0.port == endpoint.port }
-    // Resolve a host name only if a socket listens on the port. Use the same resolver that kvnode
-    // uses for its listen address.
-    guard !candidates.isEmpty,
-      let address = IPAddress(endpoint.host)
-        ?? (try? SocketAddress.makeAddressResolvingHost(endpoint.host, port: 0))?.ipAddress
-        .flatMap({ IPAddress($0) })
+    // Resolve a host name only if a socket listens on the port.
+    guard !candidates.isEmpty, let address = SocketAddress(preferringLocal: endpoint.host)?.ip
     else { return [] }
     // A socket bound to a wildcard address matches only if the destination is an address of this
     // machine.

@@ -111,9 +111,10 @@ package struct MachineChecks {
   {
     var checks = HostSettings.connectionTracking
     for address in [node.client, node.peer] {
-      let resolved = try? SocketAddress.makeAddressResolvingHost(address.host, port: 0)
+      let resolved = SocketAddress(preferringLocal: address.host)
       if resolved.map({ PortOwner.bindError($0) == EADDRNOTAVAIL }) != false {
-        let message = "cannot listen at \(address), which is not an address of this machine"
+        let cause = resolved == nil ? "does not resolve" : "is not an address of this machine"
+        let message = "cannot listen at \(address), which \(cause)"
         checks.append(HostCheck("listen", message, failure: .configInvalid))
       } else if let owner = await PortOwner.describeListener(at: Endpoint(address), dialer: dialer)
       {

@@ -52,7 +52,7 @@ package struct MachineNode: Sendable {
     if vips.contains(where: { $0.host == endpoint.host && $0.port == endpoint.port }) {
       return true
     }
-    let address = try? SocketAddress.makeAddressResolvingHost(endpoint.host, port: 0)
+    let address = SocketAddress(preferringLocal: endpoint.host)
     return basics?.client.port ?? endpoint.port == endpoint.port
       && address.map { PortOwner.bindError($0) == nil } == true
   }

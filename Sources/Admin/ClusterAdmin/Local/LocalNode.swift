@@ -3,6 +3,7 @@ package import Certificates
 internal import ClusterBootstrap
 internal import Glibc
 package import KeyValueClient
+import NameResolution
 internal import NetworkTypes
 internal import NodeConfig
 internal import PosixStorage
@@ -84,5 +85,19 @@ package struct LocalNode {
           + "cluster secure; for another cluster, specify its directory with --data")
     }
     return found
+  }
+
+  /// Lets this process resolve members' names without DNS, as the nodes on this machine do.
+  /// - Parameter local: The directory of a local cluster.
+  package static func shareSavedNames(local: String) {
+    NameResolver.shared.restoreOnDemand {
+      let installed = InstalledNode.location?.data ?? InstalledNode.findReplica()?.data
+      // Another user's directory must not decide where this one connects.
+      let own = ((try? LocalCluster.nodeDirectories(local)) ?? []).filter { path in
+        var status = stat()
+        return stat(path, &status) == 0 && status.st_uid == geteuid()
+      }
+      return ([installed].compactMap(\.self) + own).map(NameResolver.savedText)
+    }
   }
 }

@@ -19,13 +19,11 @@ package struct PortOwner: Equatable {
   /// returns nil if a test bind fails for a reason other than the port being in use; kvnode reports
   /// such errors itself.
   static func describeListener(at endpoint: Endpoint, dialer: Dialer) async -> String? {
-    guard
-      let socketAddress = try? SocketAddress.makeAddressResolvingHost(
-        endpoint.host, port: Int(endpoint.port)), bindError(socketAddress) == EADDRINUSE
+    guard let socketAddress = SocketAddress(preferringLocal: endpoint.host, port: endpoint.port),
+      bindError(socketAddress) == EADDRINUSE
     else { return nil }
     let sockets = TCPListener.all().filter { socket in
-      socketAddress.ipAddress.flatMap { IPAddress($0) }.map { socket.serves($0, endpoint.port) }
-        ?? false
+      socketAddress.ip.map { socket.serves($0, endpoint.port) } ?? false
     }
     if let owner = PortOwner(of: sockets.map(\.inode)) { return owner.description }
     // The listening process was not found in /proc, so it runs in another container or as another
@@ -40,7 +38,7 @@ package struct PortOwner: Equatable {
   static func bindError(_ socketAddress: SocketAddress) -> Int32? {
     let family = socketAddress.protocol == .inet6 ? AF_INET6 : AF_INET
     let descriptor = socket(family, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { return nil }
+    guard descriptor >= 0 else { return errno == EAFNOSUPPORT ? errno : nil }
     defer { close(descriptor) }
     var yes: Int32 = 1
     setsockopt(

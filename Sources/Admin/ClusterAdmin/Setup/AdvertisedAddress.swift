@@ -28,9 +28,9 @@ package enum AdvertisedAddress {
         status: .usage)
     }
     // Debian resolves a machine's own name to 127.0.1.1, which `check` explains.
-    for host in hosts where own.isEmpty {
-      let resolved = (try? SocketAddress.makeAddressResolvingHost(host, port: 0))?.ipAddress
-      if resolved.flatMap({ IPAddress($0) })?.isLoopback == true { try check(host) }
+    for host in hosts
+    where own.isEmpty && SocketAddress(preferringLocal: host)?.ip?.isLoopback == true {
+      try check(host)
     }
     return own.first
   }
@@ -40,8 +40,7 @@ package enum AdvertisedAddress {
     func failure(_ problem: String) -> CommandFailure {
       CommandFailure("--host \(host) \(problem); nothing was changed", status: .usage)
     }
-    guard let socketAddress = try? SocketAddress.makeAddressResolvingHost(host, port: 0),
-      let address = socketAddress.ipAddress.flatMap({ IPAddress($0) })
+    guard let socketAddress = SocketAddress(preferringLocal: host), let address = socketAddress.ip
     else { throw failure("is neither an IP address nor a resolvable name") }
     let advice = "specify an address listed by `ip address`"
     guard !address.isUnspecified, !address.isMulticast else {
@@ -53,7 +52,8 @@ package enum AdvertisedAddress {
           + "/etc/hosts")
     }
     guard PortOwner.bindError(socketAddress) != EADDRNOTAVAIL else {
-      throw failure("is not an address of this machine: \(advice)")
+      throw failure(
+        "is not an address of this machine: \(advice). Behind NAT, pass it as --advertise")
     }
   }
 }

@@ -64,8 +64,9 @@ extension MachineSetup {
       guard onlyWarns else {
         throw CommandFailure(
           "\(found.problem). To join that cluster, "
-            + "\(found.joinAdvice(client: client, peer: peer)). To \(verb) a separate one, choose "
-            + "another VIP, or stop that cluster first; nothing was changed")
+            + found.joinAdvice(client: advertised.client, peer: advertised.peer)
+            + ". To \(verb) a separate one, choose another VIP, or stop that cluster first; "
+            + "nothing was changed")
       }
       monitor.warn(found.problem)
       return true

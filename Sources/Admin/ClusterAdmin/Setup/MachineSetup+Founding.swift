@@ -93,7 +93,7 @@ extension MachineSetup {
       files = []
     }
     let settings: NodeConfigFileEditor.SettingValues = [
-      (.nodeName, client.host), (.clusterFounders, founders.joined(separator: ",")),
+      (.nodeName, advertised.client.host), (.clusterFounders, founders.joined(separator: ",")),
       (.clusterSecret, secretDirectory),
     ]
     try await start(id, inherited: settings, secret: files)
@@ -106,7 +106,9 @@ extension MachineSetup {
       return .configured
     }
     try dialer.encrypt(asStartingNodeIn: data)
-    let others = founders.filter { $0 != client.host }.map { Endpoint(host: $0, port: client.port) }
+    let others = founders.filter { $0 != advertised.client.host }.map {
+      Endpoint(host: $0, port: client.port)
+    }
     let cluster = KeyValueClient(
       ClientConfiguration(toward: others, deadline: .seconds(2), dialer: dialer))
     let absent = try await waitForCluster(cluster, as: id, among: founders, obstacle: obstacle)
@@ -150,7 +152,7 @@ extension MachineSetup {
         if areEmpty, let obstacle { throw CommandFailure(obstacle, status: .unavailable) }
         if areEmpty, !absent.isEmpty { return absent }
         if let member = (try? await others.members())?[NodeID(id)],
-          member.clientAddress != "\(client)"
+          member.clientAddress != "\(advertised.client)"
         {
           throw CommandFailure(
             "node \(id) is at \(member.clientAddress): choose another ID, or first run kvctl "

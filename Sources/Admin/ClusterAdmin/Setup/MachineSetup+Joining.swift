@@ -171,7 +171,7 @@ extension MachineSetup {
   /// Returns the ID of the member registered with this machine's peer address. That member is
   /// either this machine or the one it replaces.
   private func ownID(in membership: MembershipResponse) -> UInt64? {
-    membership.members.first { $0.peerAddress == "\(peer)" }?.id.number
+    membership.members.first { $0.peerAddress == "\(advertised.peer)" }?.id.number
   }
 
   func directoryWithData(except own: String? = nil) throws -> String? {
@@ -211,7 +211,9 @@ extension MachineSetup {
         "\(existing.data) contains data from \(owner); add --reset to move it aside; nothing "
           + "was changed")
     }
-    let hasMoved = member.map { $0.peerAddress != "\(peer)" || $0.clientAddress != "\(client)" }
+    let hasMoved = member.map {
+      $0.peerAddress != "\(advertised.peer)" || $0.clientAddress != "\(advertised.client)"
+    }
     if let member, hasMoved == true, status.nodes.contains(where: { $0.id == node && $0.reachable })
     {
       throw CommandFailure(
@@ -234,9 +236,11 @@ extension MachineSetup {
       if member == nil { try transaction.checkIsNotInterrupted() }
       if let found, member == nil {
         try await cluster.addMember(
-          found, peerAddress: "\(peer)", clientAddress: "\(client)", as: targetRole)
+          found, peerAddress: "\(advertised.peer)", clientAddress: "\(advertised.client)",
+          as: targetRole)
       } else if hasMoved == true {
-        try await cluster.moveMember(node, peerAddress: "\(peer)", clientAddress: "\(client)")
+        try await cluster.moveMember(
+          node, peerAddress: "\(advertised.peer)", clientAddress: "\(advertised.client)")
         transaction.report(.register, "the new address of node \(id)")
       }
     } catch {

@@ -15,6 +15,8 @@ package struct MachineSetup {
   package struct Options {
     package var configuration = InstalledNode.configuration
     package var data = "/var/lib/quoin"
+    /// The host at which others reach this machine, if that is not one of its own addresses.
+    package var advertisedHost: String?
     /// An IP address or "none". If nil, the cluster's or the existing setting is used.
     package var vip: String?
     /// A directory or "none". If nil, a new cluster gets the default, and other nodes keep their
@@ -62,6 +64,8 @@ package struct MachineSetup {
   private(set) var hasReplacedFounder = false
   let client: HostPort
   let peer: HostPort
+  /// See `BasicNodeConfiguration.name`.
+  private let name: String?
   let configuration: NodeConfigFileEditor
   let isWitness: Bool
   let hasOwnVIP: Bool
@@ -87,6 +91,8 @@ package struct MachineSetup {
     directory = try Self.checked(directory: options.data, "--data")
     configuration = try NodeConfigFileEditor(
       at: options.configuration, withoutBackups: options.backups == "none")
+    let earlier = configuration.original.flatMap(BasicNodeConfiguration.init)
+    name = options.advertisedHost ?? (earlier?.client == client ? earlier?.name : nil)
     record = try MembershipRecord.read(beside: options.configuration)
     isWitness = try configuration.isWitness(with: options)
     hasOwnVIP = options.vip != nil || isWitness
@@ -133,6 +139,9 @@ package struct MachineSetup {
     if !options.isJoin { try checkMayCreateCluster() }
     if !hasReplacedFounder { try await checkMachine() }
   }
+
+  /// This node's addresses in the membership.
+  package var advertised: (client: HostPort, peer: HostPort) { file(0).advertised }
 
   var hasFounders: Bool { options.founderID != nil }
 
@@ -200,15 +209,20 @@ package struct MachineSetup {
     }
     guard let configured, configured.data == existing.data,
       configured.client != client || configured.peer != peer
+        || configured.advertised != advertised && !options.isJoin
     else { return }
     throw CommandFailure(
-      "this machine is already node \(existing.id) at \(configured.client): to move it, see kvctl "
-        + "member address; to start over, stop the service and move \(existing.data) away; "
-        + "nothing was changed")
+      "this machine is already node \(existing.id) at \(configured.advertised.client): to move "
+        + "it, see kvctl member address; to start over, stop the service and move \(existing.data) "
+        + "away; nothing was changed")
   }
 
   func file(_ id: UInt64) -> BasicNodeConfiguration {
-    BasicNodeConfiguration(id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
+    var file = BasicNodeConfiguration(
+      id: id, data: "\(directory)/n\(id)", client: client, peer: peer)
+    // An earlier name must be replaced, even if the node no longer needs one.
+    file.name = name ?? configuration.original?[.nodeName].map { _ in client.host }
+    return file
   }
 
   /// Creates a cluster with this machine as node 1, and starts it.

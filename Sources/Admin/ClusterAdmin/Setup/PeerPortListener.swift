@@ -16,10 +16,13 @@ enum PeerPortListener {
     let caller = loop.makePromise(of: String?.self)
     loop.scheduleTask(in: TimeAmount(window)) { caller.succeed(nil) }
     do {
+      guard let address = SocketAddress(preferringLocal: peer.host, port: peer.port) else {
+        throw CommandFailure("the name does not resolve")
+      }
       let server = try await ServerBootstrap(group: loop)
         .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
         .childChannelInitializer { $0.pipeline.addHandler(Greeting(caller: caller)) }
-        .bind(host: peer.host, port: Int(peer.port)).get()
+        .bind(to: address).get()
       let found = try await caller.futureResult.get()
       try await server.close().get()
       return found

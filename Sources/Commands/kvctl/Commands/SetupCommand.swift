@@ -41,6 +41,7 @@ struct SetupCommand: AsyncParsableCommand {
         kvctl setup --host 10.0.0.1 --vip 10.0.0.100
         kvctl setup --join TOKEN
         kvctl setup --join - <token.txt
+        kvctl setup --join TOKEN --advertise 203.0.113.2
         kvctl setup --founders 10.0.0.1,10.0.0.2,10.0.0.3 --secret quoin-secret
         kvctl setup --set history.keep=48h --dry-run
         kvctl setup --host 10.0.0.1 --restore /mnt/backups --ca quoin-ca.pem
@@ -49,9 +50,14 @@ struct SetupCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Address at which others reach this machine. With --join, the default is the local address "
-        + "of the route to the cluster.", valueName: "address"))
+      "This machine's address, at which the node listens. With --join or --advertise, the default "
+        + "is the local address of the route to the cluster.", valueName: "address"))
   var host: String?
+  @Option(
+    help: ArgumentHelp(
+      "Behind NAT: the address or name at which others reach this machine, on the same ports.",
+      valueName: "address"))
+  var advertise: String?
   @Option(
     help: ArgumentHelp(
       "Join token, or - to read it from standard input. For a cluster without TLS, a member's "
@@ -142,13 +148,19 @@ struct SetupCommand: AsyncParsableCommand {
   enum Switch: String, ExpressibleByArgument, CaseIterable { case on, off }
 
   func validate() throws {
-    let isHost = host.map { Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil }
+    let areHosts = [host, advertise].compactMap(\.self).allSatisfy {
+      Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil
+    }
     let rules: [(Bool, String)] = [
       (
         clientPort > 0 && peerPort > 0 && clientPort != peerPort,
         "--client-port and --peer-port must be two different, nonzero ports."
       ),
-      (isHost != false, "--host must be an address or a host name, without a port."),
+      (areHosts, "--host and --advertise take an address or a host name, without a port."),
+      (
+        advertise.flatMap { IPAddress($0) }.map { $0.isUnspecified || $0.isMulticast } != true,
+        "--advertise must be an address that other machines can connect to."
+      ),
       (
         join == nil || !plain && restore == nil && ca == nil && !ignoreRunning,
         "--plain, --restore, --ca and --ignore-running are for a new cluster, not for --join."
@@ -198,7 +210,13 @@ struct SetupCommand: AsyncParsableCommand {
       var repeated = self
       (repeated.host, repeated.data) = (known.client.host, try Paths.absolute(node + "/.."))
       (repeated.clientPort, repeated.peerPort) = (known.client.port, known.peer.port)
+      repeated.advertise = advertise ?? known.name
       return try await repeated.run()
+    }
+    if host == nil, join == nil, let advertise {
+      var completed = self
+      completed.host = try await AdvertisedAddress.toward(Endpoint(host: advertise, port: peerPort))
+      return try await completed.run()
     }
     let dialer = Dialer()
     if founding.isUsed { return try await found(dialer: dialer) }
@@ -256,7 +274,8 @@ struct SetupCommand: AsyncParsableCommand {
   }
 
   private func found(dialer: Dialer) async throws {
-    let (id, own) = try founding.identify(host: host)
+    let (id, listed) = try founding.identify(host: advertise ?? host)
+    let own = host ?? listed
     InterruptSignal.watch(includingHangup: true)
     let monitor = TerminalProgressMonitor()
     let (result, changes, wasNode) = try await NodeSetupUndoLog.run(
@@ -327,7 +346,8 @@ struct SetupCommand: AsyncParsableCommand {
     (options.turnWait, options.isForced) = (turn.wait.duration, turn.force)
     (options.settings, options.isRestore) = (set.map { ($0.key, $0.value) }, restore != nil)
     (options.isJoin, options.isReset) = (join != nil, reset)
-    if founding.isUsed { options.founderID = try founding.identify(host: host).id }
+    if founding.isUsed { options.founderID = try founding.identify(host: advertise ?? host).id }
+    options.advertisedHost = advertise
     if !set.isEmpty { options.nodeProgram = try ProgramLocator.find("kvnode") }
     if balancer || !unit.isEmpty { options.guardProgram = try ProgramLocator.find("vipguard") }
     return try await MachineSetup(
@@ -355,10 +375,11 @@ struct SetupCommand: AsyncParsableCommand {
       try await setup.start(existing.id)
       return .repeated(on: existing.id, changes: transaction.changes)
     }
-    let client = Endpoint(host: host, port: clientPort)
+    let client = Endpoint(setup.advertised.client)
     let clusterCA = try plain ? nil : ca.map(CertificateAuthority.load) ?? .generate()
     var isCopy = newCluster
-    let restorer = try await makeRestorer(on: host, isCopy: &isCopy, dialer: setup.probingDialer)
+    let restorer = try await makeRestorer(
+      on: client.host, isCopy: &isCopy, dialer: setup.probingDialer)
     if !newCluster, try await setup.checkForRunningCluster(onlyWarns: ignoreRunning) {
       isCopy = true
     }

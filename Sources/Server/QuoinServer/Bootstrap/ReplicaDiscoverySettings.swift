@@ -23,7 +23,7 @@ struct ReplicaDiscoverySettings: Sendable {
   /// Parses the `cluster` settings. Returns nil if `cluster.founders` is not set.
   init?(_ values: ConfigurationValues) throws(ConfigurationError) {
     guard let hosts = values.list(.clusterFounders) else {
-      let dependent: [ConfigurationKey] = [.clusterSecret, .clusterRestore, .nodeName]
+      let dependent: [ConfigurationKey] = [.clusterSecret, .clusterRestore]
       guard dependent.allSatisfy({ values[$0] == nil }) else { throw .missing(.clusterFounders) }
       return nil
     }
@@ -47,7 +47,7 @@ struct ReplicaDiscoverySettings: Sendable {
       values[.nodeName] ?? ProcessMetadata.hostName, id: values[.nodeID], among: hosts)
   }
 
-  private static func isHost(_ text: String) -> Bool {
+  static func isHost(_ text: String) -> Bool {
     IPAddress(text) != nil
       || (1...253).contains(text.utf8.count)
         && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0)) }

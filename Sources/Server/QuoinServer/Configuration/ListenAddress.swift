@@ -13,7 +13,8 @@ struct ListenAddress: Hashable, Sendable, CustomStringConvertible {
     port = Int(address.port)
   }
 
-  var description: String { HostPort(host: host, port: UInt16(port)).description }
+  var hostPort: HostPort { HostPort(host: host, port: UInt16(port)) }
+  var description: String { hostPort.description }
 }
 
 extension ConfigurationValues {

@@ -5,6 +5,7 @@ import EtcdAPI
 package import HTTPAPI
 import Logging
 import NIOCore
+import NetworkTypes
 package import NodeConfig
 import RaftCore
 import RaftTypes
@@ -17,6 +18,8 @@ package struct NodeConfiguration: Sendable {
   let data: String
   let client: ListenAddress
   let peer: ListenAddress
+  /// The host at which others reach this node, if it is not the one that it listens on.
+  private let name: String?
   let users: ListenUsers
   /// The settings for automatic bootstrap, or nil if an operator creates the cluster and adds this
   /// node manually.
@@ -94,7 +97,8 @@ package struct NodeConfiguration: Sendable {
     }
     self.users = users
     allowsCoreDumps = try values.isOn(.debugCoreDumps) ?? false
-    let ownNames = replicas.map { [$0.host] } ?? []
+    name = if let replicas { replicas.host } else { try Self.name(values) }
+    let ownNames = name.map { [$0] } ?? []
     names = try Self.names(values, including: [client.host] + ownNames)
     user = values[.nodeUser]
     consensus = try Self.profile(values).with(leaseReads: values.isOn(.readsLease) ?? false)
@@ -139,7 +143,9 @@ package struct NodeConfiguration: Sendable {
 
   /// This node's client and peer addresses according to its configuration.
   var advertised: MemberEndpoints {
-    replicas?.own ?? MemberEndpoints(id: id, peerAddress: "\(peer)", clientAddress: "\(client)")
+    MemberEndpoints(
+      id: id, peerAddress: "\(peer.hostPort.at(name))", clientAddress: "\(client.hostPort.at(name))"
+    )
   }
 
   /// Runs the startup checks that precede opening the log, without side effects.
@@ -153,6 +159,14 @@ package struct NodeConfiguration: Sendable {
       guard security.options.directory.hasCA else { return }
     }
     try StartError.withContext("TLS") { try security.check() }
+  }
+
+  private static func name(_ values: ConfigurationValues) throws(ConfigurationError) -> String? {
+    guard let name = values[.nodeName] else { return nil }
+    guard ReplicaDiscoverySettings.isHost(name) else {
+      throw .invalidValue(.nodeName, name, "a host name or an IP address, without a port")
+    }
+    return name
   }
 
   private static func history(_ values: ConfigurationValues) throws(ConfigurationError)

@@ -137,7 +137,8 @@ final class Node: RunningNode {
     gateway.security = security
     gateway.version = configuration.version
     gateway.reporter = ProcessStatusReporter(
-      gateway, configuration, hub, audit, BudgetReporter(workers.accounts), on: loop)
+      gateway, configuration, hub, audit, BudgetReporter(workers.accounts),
+      MemberNameKeeper(configuration, files, on: loop), on: loop)
     gateway.reporter?.copy = RestoredCopyMonitor(
       configuration.role, disk, gateway, services, ended: ended, log: log)
     gateway.epochs = RecoveryEpochService(disk, on: loop, log: log)

@@ -1,49 +1,75 @@
+import Glibc
 import HTTPAPI
+import LinuxNetwork
 import Logging
 import NIOCore
+import NameResolution
 import NetworkTypes
 import PeerSockets
 
-/// Binds a node's peer listener, then its client listener.
+/// Binds a node's peer listeners, then its client listeners.
 enum NodeListeners {
   /// Fails with a `StartError` that names the setting whose address cannot be bound.
   static func start(
     _ hub: PeerConnectionManager, _ listeners: ClientListeners, _ configuration: NodeConfiguration,
     on loop: any EventLoop, log: Logger
   ) -> EventLoopFuture<Void> {
-    let (peer, client) = (configuration.peer, configuration.client)
-    guard let peerAddress = PeerAddress(peer.description) else {
-      return loop.makeFailedFuture(StartError.badAddress("listen.peer", peer))
+    func bind(
+      _ key: String, _ endpoint: ListenAddress,
+      with listen: @escaping (SocketAddress, _ freely: Bool) -> EventLoopFuture<SocketAddress>
+    ) -> EventLoopFuture<Void> {
+      addresses(of: endpoint, except: configuration.virtualAddress.hosts, on: loop).assumeIsolated()
+        .flatMap { addresses in
+          let hints = addresses.map { loopbackHint(endpoint, at: IPAddress($0)) }
+          if !hints.contains(nil), let hint = hints[0] { log.warning("\(key): \(hint)") }
+          // One of several addresses may come later, as by SLAAC, or be of a disabled IP version.
+          let isOptional = addresses.count > 1
+          let bound = addresses.map { address in
+            listen(address, isOptional).map { _ in }.flatMapErrorThrowing { error in
+              guard isOptional, (error as? IOError)?.errnoCode == EAFNOSUPPORT else { throw error }
+            }
+          }
+          return .andAllSucceed(bound, on: loop)
+        }.nonisolated().flatMapErrorThrowing { throw StartError.bind(key, endpoint, $0) }
     }
     hub.connectionRejection = OwnerCheck(configuration)?.rejection
-    let peers = hub.listen(on: peerAddress).flatMapErrorThrowing {
-      throw StartError.bind("listen.peer", peer, $0)
-    }
-    return peers.assumeIsolated().flatMap { bound -> EventLoopFuture<SocketAddress> in
-      warn("listen.peer", peer, at: bound, log)
-      do {
-        let address = try SocketAddress.makeAddressResolvingHost(client.host, port: client.port)
-        return listeners.listen(on: address).flatMapErrorThrowing {
-          throw StartError.bind("listen.client", client, $0)
-        }
-      } catch {
-        return loop.makeFailedFuture(StartError.badAddress("listen.client", client))
-      }
-    }.map { bound in
-      warn("listen.client", client, at: bound, log)
-      listeners.start()
-    }.nonisolated()
+    return bind("listen.peer", configuration.peer, with: hub.listen).assumeIsolated().flatMap {
+      bind("listen.client", configuration.client, with: listeners.listen)
+    }.map { listeners.start() }.nonisolated()
   }
 
-  /// Logs a warning if a listener's host name resolved to a loopback address, which other hosts
-  /// cannot reach. OS installers often add such a mapping to /etc/hosts.
-  private static func warn(
-    _ key: String, _ endpoint: ListenAddress, at bound: SocketAddress?, _ log: Logger
-  ) {
-    guard let hint = loopbackHint(endpoint, at: bound?.ipAddress.flatMap { IPAddress($0) }) else {
-      return
+  /// Every address of a name, or both wildcards for `[::]`. Never empty.
+  private static func addresses(
+    of endpoint: ListenAddress, except vips: [String], on loop: any EventLoop
+  ) -> EventLoopFuture<[SocketAddress]> {
+    if let literal = IPAddress(endpoint.host) {
+      let isDual = literal.isUnspecified && literal.family == .v6
+      return loop.makeCompletedFuture {
+        try ([endpoint.host] + (isDual ? ["0.0.0.0"] : [])).map {
+          try SocketAddress(ipAddress: $0, port: endpoint.port)
+        }
+      }
     }
-    log.warning("\(key): \(hint)")
+    @Sendable func lookUp(patience: TimeAmount?) -> EventLoopFuture<[SocketAddress]> {
+      NameResolver.shared
+        .addresses(of: endpoint.host, port: endpoint.port, on: loop, patience: patience)
+        .flatMapThrowing { found in
+          let own = found.count > 1 ? found.filter { !vips.contains($0.ipAddress ?? "") } : found
+          let isUsable = own.compactMap { IPAddress($0) }.contains {
+            $0.isLoopback || $0.isUnspecified || HostInterface.isAssigned($0)
+          }
+          // bind(2) decides about a single address, which ip_nonlocal_bind may allow.
+          guard isUsable || own.count == 1 && patience == nil else {
+            throw IOError(errnoCode: EADDRNOTAVAIL, reason: "bind")
+          }
+          return own
+        }
+    }
+    NameResolver.shared.keep(endpoint.host)
+    // If the machine has moved, its saved addresses are of no use.
+    return lookUp(patience: .seconds(1)).flatMapError { error in
+      error is IOError ? lookUp(patience: nil) : loop.makeFailedFuture(error)
+    }
   }
 
   /// A warning if a host name other than localhost resolved to a loopback address.
@@ -55,4 +81,8 @@ enum NodeListeners {
       "\(endpoint.host) resolves to \(address) on this machine, which other machines cannot "
       + "reach: use its network address, or correct /etc/hosts"
   }
+}
+
+extension IPAddress {
+  fileprivate init?(_ address: SocketAddress) { self.init(address.ipAddress ?? "") }
 }

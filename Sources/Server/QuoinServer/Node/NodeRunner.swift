@@ -7,6 +7,7 @@ import Logging
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
+import NameResolution
 import NodeRuntime
 import PeerSockets
 import PosixStorage
@@ -110,6 +111,7 @@ final class NodeRunner: Sendable {
     try StartError.withContext("the data directory \(configuration.data)") { try files.makeRoot() }
     try directory.lock()
     if directory.isCopied { warnOfCopy() }
+    NameResolver.shared.restore(NameResolver.savedText(in: configuration.data))
     try StartError.withContext("cluster.secret") { try bootstrap?.installCertificates() }
   }
 

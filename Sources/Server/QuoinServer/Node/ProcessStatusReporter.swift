@@ -33,6 +33,7 @@ final class ProcessStatusReporter {
   private let audit: AuditLog?
   var copy: RestoredCopyMonitor?
   private let budgets: BudgetReporter
+  private let names: MemberNameKeeper
   private var lastCPU = (time: BootClock.processTime, at: BootClock.now())
   private let loop: any EventLoop
   private let host = ProcessMetadata.hostName
@@ -52,9 +53,10 @@ final class ProcessStatusReporter {
 
   init(
     _ gateway: ClientAPIBackend, _ configuration: NodeConfiguration, _ hub: PeerConnectionManager,
-    _ audit: AuditLog?, _ budgets: BudgetReporter, on loop: any EventLoop
+    _ audit: AuditLog?, _ budgets: BudgetReporter, _ names: MemberNameKeeper,
+    on loop: any EventLoop
   ) {
-    (self.hub, self.audit, self.budgets) = (hub, audit, budgets)
+    (self.hub, self.audit, self.budgets, self.names) = (hub, audit, budgets, names)
     leadership = configuration.leadership
     settings = configuration.comparedSettings
     self.gateway = gateway
@@ -141,7 +143,8 @@ final class ProcessStatusReporter {
       ? NodeCondition(.restartPending, "needs a restart: its program has been replaced") : nil
     return (gateway.epochs?.monitor.conditions ?? [])
       + [rejection, certificate, closed, reload, audit, output, restart].compactMap { $0 }
-      + [copy?.condition, shortage.withLockedValue { $0 }].compactMap { $0 } + budgets.conditions
+      + [copy?.condition, names.condition, shortage.withLockedValue { $0 }].compactMap { $0 }
+      + budgets.conditions
   }
 
   /// Why this node is excluded from Raft or is rejected by another member, if it is.
@@ -182,6 +185,8 @@ final class ProcessStatusReporter {
     copy?.update()
     let now = time(nil)
     details = settings
+    names.update(loop.replica.state.core.membership?.members.values ?? [], unreachable: failedLinks)
+    details.memberNames = names.addresses
     details.diskFreeBytes = sampleFreeSpace()
     (details.memoryBytes, details.memoryLimitBytes) = (MemoryUsage.used, gateway.memoryLimit)
     details.clientTLS = gateway.security.map { "\($0.modes.clients)" }

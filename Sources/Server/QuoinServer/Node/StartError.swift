@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import NameResolution
 import RaftTypes
 
 /// An error that prevents a node from starting or continuing to run.
@@ -35,7 +36,9 @@ enum StartError: Error, CustomStringConvertible {
 
   /// Converts a bind failure into an error that names the setting.
   static func bind(_ key: String, _ endpoint: ListenAddress, _ error: any Error) -> StartError {
-    if error is SocketAddressError { return .badAddress(key, endpoint) }
+    if error is SocketAddressError || error is NameResolver.Failure {
+      return .badAddress(key, endpoint)
+    }
     guard let error = error as? IOError else {
       return .addressTaken(key, endpoint, reason: "\(error)")
     }
