@@ -66,6 +66,11 @@ final class NetworkCheck {
     }
     let this = NIOLoopBound(self, eventLoop: loop)
     var bootstrap = ClientBootstrap(group: loop)
+    // A TCP check holds back the handshake's last ACK, and sends a reset in its place. The server
+    // then never sees a connection: MariaDB would count it as an error, and block its source.
+    if path == nil {
+      bootstrap = bootstrap.channelOption(.tcpOption(.init(rawValue: TCP_QUICKACK)), value: 0)
+    }
     if let source {
       let port = ports.isEmpty ? .random(in: Limits.checkPorts) : ports[portAttempts % ports.count]
       do {
@@ -88,7 +93,11 @@ final class NetworkCheck {
               NIOSSLClientHandler(
                 context: Self.encryption.get(), serverHostname: this.value.serverName))
           }
-          if path != nil { try pipeline.addHandler(HTTPStatusReader(ended: this.value.finish)) }
+          if path != nil {
+            try pipeline.addHandler(HTTPStatusReader(ended: this.value.finish))
+          } else {
+            _ = (channel as? any SocketOptionProvider)?.setSoLinger(linger(l_onoff: 1, l_linger: 0))
+          }
         }
       }
       .connect(to: target)
