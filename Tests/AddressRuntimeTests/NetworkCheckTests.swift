@@ -16,7 +16,7 @@ struct NetworkCheckTests {
   }
 
   @Test("a server sees no connection, and is found down once it stops", arguments: [0, 5])
-  func unseen(deferredAcceptSeconds: Int32) async throws {
+  func unseen(deferredAcceptSeconds: Int) async throws {
     let (loop, counter) = (MultiThreadedEventLoopGroup.singleton.next(), Counter())
     let server = try await ServerBootstrap(group: loop)
       .serverChannelOption(

@@ -39,7 +39,7 @@ final class FakeHostNetwork: HostNetwork {
   var blockedBackend: PortForwardingRule.Target?
   var blockedPort: UInt16?
   private(set) var rules: [IPAddress: AddressRules] = [:]
-  private(set) var fences: [IPAddress: Instant] = [:]
+  var fences: [IPAddress: Instant] = [:]
   private(set) var flows: Set<IPAddress> = []
   private(set) var isIntact = false
   private(set) var announcements: [(address: IPAddress, link: Link, at: Instant)] = []
