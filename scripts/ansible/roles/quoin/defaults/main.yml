@@ -20,5 +20,7 @@ quoin_settings: {}
 # A file for `kvctl apply` on the control machine, and whether to remove what it does not list.
 quoin_site: ""
 quoin_site_prune: false
+# How many seconds each step of the installation waits for another package manager.
+quoin_lock_timeout: 600
 # Whether to run `kvctl cluster upgrade`, after which no node can be rolled back.
 quoin_raise_level: false

@@ -4,7 +4,7 @@
       {%- set words = [] -%}
       {%- for key, value in quoin_settings.items() -%}
       {%- set text = value | join(',') if value is sequence and value is not string else value -%}
-      {{- words.extend(['--set', key ~ '=' ~ text]) or '' -}}
+      {%- set _ = words.extend(['--set', key ~ '=' ~ text]) -%}
       {%- endfor -%}
       {{ words }}
   ansible.builtin.command:
@@ -44,7 +44,7 @@
       when: >-
         (quoin_status.stdout | from_json).health.problems
         | selectattr('code', 'eq', 'restart_pending')
-        | selectattr('node', 'eq', (quoin_setup.stdout | from_json).node) | list
+        | selectattr('node', 'eq', (quoin_setup.stdout | from_json).node) | list | length > 0
 
     - name: Raise the feature level
       ansible.builtin.command: kvctl cluster upgrade

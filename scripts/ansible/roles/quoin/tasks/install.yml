@@ -14,16 +14,15 @@
 
 # On an upgrade, the package restarts the node in its turn.
 - name: Install the Debian package
-  ansible.builtin.apt:
-    deb: /var/lib/quoin-ansible/quoin.deb
+  ansible.builtin.import_tasks: deb.yml
   when: quoin_package.endswith('.deb') and not (ansible_check_mode and quoin_package_file is changed)
-  register: quoin_deb
 
 - name: Install the RPM
   ansible.builtin.dnf:
     name: /var/lib/quoin-ansible/quoin.rpm
     # The package is not signed.
     disable_gpg_check: true
+    lock_timeout: "{{ quoin_lock_timeout }}"
   when: quoin_package.endswith('.rpm') and not (ansible_check_mode and quoin_package_file is changed)
   register: quoin_rpm
 
