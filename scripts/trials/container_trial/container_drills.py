@@ -3,7 +3,6 @@
 import argparse
 import contextlib
 import json
-import os
 import pathlib
 import shutil
 import signal
@@ -13,10 +12,10 @@ import time
 from collections.abc import Callable
 
 from compose_project import ComposeProject
-from control_plane import ControlPlane, request
-from kubelet import DOMAIN, Kubelet
+from control_plane import DOMAIN, ControlPlane, enter_work_directory, request
+from kubelet import Kubelet
 from nspawn import Failed, wait_until
-from oci_runtime import Container, Runtime, run
+from oci_runtime import HOST, Container, Runtime, run
 from workload import Workload
 
 _FOUNDERS = ("quoin-0", "quoin-1", "quoin-2")
@@ -50,7 +49,8 @@ class ChartDrills:
         self._api = api
         self._kubelet = kubelet
         self._install("quoin-2", "quoin-1", "quoin-0")
-        self.load = Workload(runtime, kubelet.replicas, [f"quoin.{DOMAIN}"], self._authority())
+        names = [f"quoin.{DOMAIN}"]
+        self.load = Workload(runtime.resolve, kubelet.replicas, names, self._authority())
         self.load.add_user(kubelet.replicas()["quoin-1"])
         self.load.start()
         self._passed("installed; nothing was founded without the first founder")
@@ -59,6 +59,8 @@ class ChartDrills:
         return str(self._api.objects("configmaps")["quoin-ca"]["data"]["ca.crt"])
 
     def _passed(self, what: str, voters: int = 3) -> None:
+        if self._kubelet.job_errors:
+            raise Failed(f"a hook failed: {self._kubelet.job_errors}")
         passed(what, self.load, voters)
 
     def _helm(self, *words: object) -> None:
@@ -111,9 +113,12 @@ class ChartDrills:
             self._release(name)
         self._passed("all killed, and restarted with new IP addresses")
 
-    def _wipe(self, name: str) -> None:
+    def _stop(self, name: str) -> None:
         self._kubelet.held = {name}
         self._kubelet.cut_power(name)
+
+    def _wipe(self, name: str) -> None:
+        self._stop(name)
         run("kubectl", "delete", "--wait=false", f"pvc/data-{name}", f"pod/{name}")
         self._release(name)
 
@@ -131,7 +136,7 @@ class ChartDrills:
         self._upgrade("replicas=5")
         self._passed("scaled to five", 5)
         if self._kubelet.jobs_run:
-            raise Failed("a hook ran although replicas was not lowered")
+            raise Failed("a hook ran although no upgrade removed or replaced a pod")
         founders["quoin-0"].execute("kvctl", "leader", "move", "5")
         self._upgrade("replicas=3")
         self._passed("scaled to three, without the leader")
@@ -152,6 +157,44 @@ class ChartDrills:
         budget = self._api.objects("poddisruptionbudgets", "apis/policy/v1")["quoin"]["status"]
         if (budget["expectedPods"], budget["desiredHealthy"]) != (3, 2):
             raise Failed(f"the disruption budget does not protect the quorum: {budget}")
+
+    def _expect_refusal(self, *command: object) -> None:
+        try:
+            self._helm(*command)
+        except Failed as error:
+            if not self._kubelet.job_errors:
+                raise Failed(f"no hook has failed, but {error}") from None
+        errors, self._kubelet.job_errors = self._kubelet.job_errors, []
+        if not errors or "quoin-0" not in errors[0]:
+            raise Failed(f"no hook named quoin-0 as the obstacle to helm {command[0]}: {errors}")
+
+    def update_with_replica_down(self) -> None:
+        upgrade = "upgrade", "quoin", self._chart, "--reuse-values"
+        self._stop("quoin-0")
+        healthy = self._kubelet.replicas()
+        self._expect_refusal("rollback", "quoin")
+        # Helm leaves a refused rollback pending, which blocks upgrades.
+        pending = "owner=helm,name=quoin,status=pending-rollback"
+        run("kubectl", "delete", "secret", "--selector", pending)
+        self._expect_refusal(*upgrade, "--set=config.backup.keep=4")
+        # Neither of these replaces a pod.
+        run("helm", *upgrade, "--set=service.annotations.team=shop")
+        run("helm", *upgrade, "--set=config.backup.keep=4,updateStrategy=OnDelete")
+        run("kubectl", "delete", "pod", "quoin-0")
+        self._release("quoin-0")
+        self._passed("the first replica down: no rollout, but it got new settings with OnDelete")
+        repaired = self._kubelet.replicas()
+        if not healthy.items() < repaired.items():
+            raise Failed("a healthy replica was restarted while another was down")
+
+        self._stop("quoin-2")
+        run("helm", *upgrade, "--set=updateStrategy=RollingUpdate")
+        self._release("quoin-2")
+        run("kubectl", "rollout", "status", "statefulset/quoin", "--timeout=90s")
+        kept = dict(self._kubelet.replicas().items() & repaired.items())
+        if kept.keys() != {"quoin-0"}:
+            raise Failed("the rollout did not replace exactly the pods with the old settings")
+        self._passed("the last replica down: the rollout began with it")
 
     def disaster(self) -> None:
         # Backups trail by up to ten seconds, and only what they hold can be restored.
@@ -200,7 +243,7 @@ class ChartDrills:
 
 
 def chart_drills(chart: pathlib.Path, runtime: Runtime) -> None:
-    with contextlib.closing(ControlPlane(runtime.work)) as api:
+    with contextlib.closing(ControlPlane(runtime.work, HOST)) as api:
         api.start(runtime.root / "usr/bin")
         with contextlib.closing(Kubelet(api, runtime)) as kubelet:
             drills = ChartDrills(chart, api, kubelet, runtime)
@@ -209,6 +252,7 @@ def chart_drills(chart: pathlib.Path, runtime: Runtime) -> None:
             drills.lose_volumes()
             drills.scale()
             drills.update()
+            drills.update_with_replica_down()
             drills.disaster()
             drills.rotate()
             drills.load.stop()
@@ -225,7 +269,7 @@ def compose_drills(file: pathlib.Path, runtime: Runtime) -> None:
     project.up("quoin-1")
     wait_until("the health checks", lambda: all(map(project.is_healthy, _FOUNDERS)))
     authority = (project.volume("secret") / "tls.crt").read_text()
-    load = Workload(runtime, project.replicas, list(_FOUNDERS), authority)
+    load = Workload(runtime.resolve, project.replicas, list(_FOUNDERS), authority)
     load.add_user(project.replicas()["quoin-2"])
     load.start()
     passed("Compose: up", load)
@@ -245,13 +289,7 @@ def main() -> None:
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     work = options.home / "run"
-    shutil.rmtree(work, ignore_errors=True)
-    work.mkdir()
-    os.umask(0o022)
-    # The user's own clusters, proxies and Helm settings must stay out of reach.
-    path = os.environ["PATH"]
-    os.environ.clear()
-    os.environ.update(PATH=path, HOME=str(work), KUBECONFIG=str(work / "kubeconfig"))
+    enter_work_directory(work)
     try:
         with contextlib.closing(Runtime(options.archive, work)) as runtime:
             chart_drills(options.sources / "chart", runtime)

@@ -1,6 +1,6 @@
 """Stands in for the scheduler, the kubelet, a volume provisioner and cluster DNS.
 
-A container that exits ends the trial, because no drill should make one exit.
+A replica that exits ends the trial, because no drill should make one exit.
 """
 
 import base64
@@ -12,11 +12,10 @@ import threading
 import time
 from dataclasses import dataclass, field
 
-from control_plane import NAMESPACE, ControlPlane, request
+from control_plane import DOMAIN, NAMESPACE, NODE, ControlPlane, request
 from nspawn import Failed
 from oci_runtime import Container, Json, Options, Runtime, run
 
-DOMAIN = f"{NAMESPACE}.svc.cluster.local"
 _PODS = f"/api/v1/namespaces/{NAMESPACE}/pods"
 
 
@@ -66,6 +65,8 @@ class Kubelet:
         # The names of pods that must not start yet.
         self.held: set[str] = set()
         self.jobs_run = 0
+        # The output of each hook that has failed.
+        self.job_errors: list[str] = []
         self._lock = threading.Lock()
         self._closed = threading.Event()
         self._thread = threading.Thread(target=self._work, daemon=True)
@@ -147,7 +148,7 @@ class Kubelet:
                 self._api.call(f"PATCH {_PODS}/{name}/status", {"status": status})
                 return
             mounts.append((source, mount["mountPath"], mount.get("readOnly", False)))
-        binding = {"metadata": {"name": name}, "target": {"name": "trial"}}
+        binding = {"metadata": {"name": name}, "target": {"name": NODE}}
         self._api.call(f"POST {_PODS}/{name}/binding", binding)
         limit = container["resources"]["limits"]["memory"]
         options = Options(
@@ -213,8 +214,10 @@ class Kubelet:
         }
         if status == pod.reported:
             return
-        if code is not None and (code != 0 or pod.spec["restartPolicy"] == "Always"):
+        if code is not None and pod.spec["restartPolicy"] == "Always":
             raise Failed(f"{pod.name} exited with {code}:\n{pod.container.log.read_text()}")
+        if code:
+            self.job_errors.append(pod.container.log.read_text())
         if self._api.call(f"PATCH {_PODS}/{pod.name}/status", {"status": status})[0] == 200:
             pod.reported = status
 

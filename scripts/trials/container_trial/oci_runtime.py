@@ -13,6 +13,8 @@ from testbed import network
 
 Json = dict[str, Any]
 
+# This process's own address on the bridge.
+HOST = "10.0.0.1"
 _BRIDGE = "pods0"
 _HOSTS_BYTES = 4096
 # The default profile of Podman and CRI-O.
@@ -58,7 +60,7 @@ class Runtime:
         run("umoci", "unpack", "--image", f"{work}/layout:{self.image}", work / "image")
         self.root = work / "image/rootfs"
         network.isolate()
-        network.add_bridge(_BRIDGE, "10.0.0.1")
+        network.add_bridge(_BRIDGE, HOST)
 
     def publish(self, names: dict[str, list[str]]) -> None:
         """Stands in for DNS."""
@@ -67,6 +69,9 @@ class Runtime:
         # In place, because it is bind-mounted; in one write, so that no reader finds it empty.
         with self.hosts.open("r+") as file:
             file.write("".join(["127.0.0.1 localhost\n", *lines]).ljust(_HOSTS_BYTES, "\n"))
+
+    def resolve(self, name: str) -> list[str]:
+        return self.names.get(name, [])
 
     def close(self) -> None:
         for container in self.containers:
