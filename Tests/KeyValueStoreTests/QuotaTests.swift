@@ -41,16 +41,16 @@ struct QuotaTests {
     #expect(store.apply(.put(put("a/1"))).outcome == .put(previous: nil))
   }
 
-  @Test("from level 7 no quota rejects the restart lock, which stores little", arguments: [6, 7])
+  @Test("from level 7 no quota rejects root's restart lock", arguments: [6, 7])
   func restartLock(level: Int) {
-    var store = Store()
-    store.raise(to: level == 6 ? .oldestLive : .newest)
-    store.apply(.quota(Quota(prefix: bytes(""), keys: 0)))
-    func accepts(_ key: String, size: Int = 1) -> Bool {
-      store.apply(.put(put(key, size))).outcome == .put(previous: nil)
+    var store = PermissionsTests.storeWithAuth(
+      [Permission(.readAndWrite, on: .all)], level: level == 6 ? .oldestLive : .newest)
+    _ = PermissionsTests.outcome(.quota(Quota(prefix: bytes(""), keys: 0)), by: "root", in: &store)
+    func accepts(_ key: String, by user: String) -> Bool {
+      PermissionsTests.outcome(.put(put(key)), by: user, in: &store) == .put(previous: nil)
     }
-    #expect(!accepts("quoin/restart/1", size: 100) && !accepts("quoin/other"))
-    #expect((0..<40).count { accepts("quoin/restart/\($0)") } == (level == 6 ? 0 : 16))
+    #expect(!accepts("quoin/restart/1", by: "ann") && !accepts("quoin/other", by: "root"))
+    #expect(accepts("quoin/restart/1", by: "root") == (level == 7))
   }
 
   @Test("history counts until it is compacted, and a deletion always works")

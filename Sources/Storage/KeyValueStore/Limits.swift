@@ -67,10 +67,6 @@ enum Limits {
   /// 100 bytes.
   static let leases = 1_000_000
 
-  /// How many keys in the restart lock's queue may exceed a quota, and the size of each with its
-  /// value.
-  static let restartLockEntries = 16
-  static let restartLockEntryBytes = 64
   /// The maximum number of leases and attached keys, combined, that one log entry expires. A batch
   /// takes about 10 ms, and the next one follows immediately.
   static let leaseExpiryBatch = 4000

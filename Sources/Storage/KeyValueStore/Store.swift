@@ -181,7 +181,7 @@ public struct Store: Sendable {
     switch operation {
     case .put(let put):
       if let rejection = contents.rejection(of: put)
-        ?? contents.quotaRejection(put.key, valueBytes: put.value.count)
+        ?? contents.quotaRejection(put.key, valueBytes: put.value.count, for: user)
       {
         return result(.refused(rejection))
       }
@@ -189,7 +189,7 @@ public struct Store: Sendable {
       contents.revision = next
       return result(.put(previous: previous))
     case .delete(let delete): return execute(delete, at: next)
-    case .transaction(let transaction): return execute(transaction, at: next)
+    case .transaction(let transaction): return execute(transaction, at: next, for: user)
     case .compact(let revision): return compact(to: revision)
     case .raiseRevision(let revision): return raise(to: revision)
     case .session(let operation):
@@ -201,7 +201,7 @@ public struct Store: Sendable {
       guard contents.admits(put.origin) else {
         return result(.refused(.futureRevision(current: contents.revision)))
       }
-      if let rejection = contents.quotaRejection(put.key, valueBytes: put.value.count) {
+      if let rejection = contents.quotaRejection(put.key, valueBytes: put.value.count, for: user) {
         return result(.refused(rejection))
       }
       let isImplicit = level >= FeatureLevel(4)
@@ -210,7 +210,7 @@ public struct Store: Sendable {
       guard case .lease(let lease) = granted else { return result(granted) }
       put.lease = lease.id
       return execute(.put(put), for: user)
-    case .add(let increment): return execute(increment, at: next)
+    case .add(let increment): return execute(increment, at: next, for: user)
     case .release(let lock): return release(lock, at: next)
     case .service(let operation):
       return result(

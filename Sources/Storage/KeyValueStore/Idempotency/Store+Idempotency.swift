@@ -82,7 +82,9 @@ extension Store {
       .settled(contents.idempotency.resolve(name, sentAgo: sentAgo, by: user, at: level)))
   }
 
-  mutating func execute(_ increment: Increment, at revision: Revision) -> CommandResult {
+  mutating func execute(_ increment: Increment, at revision: Revision, for user: String?)
+    -> CommandResult
+  {
     let existing = increment.key.withUnsafeBytes { contents.live.find(KeyPosition($0)) }
     var number: Int64 = 0
     if let existing {
@@ -94,7 +96,7 @@ extension Store {
     guard !overflow else { return result(.refused(.numberTooLarge)) }
     let lease = existing.flatMap { $0.info.hasLease ? LeaseID($0.lease) : nil }
     let value = Array("\(sum)".utf8)[...]
-    if let rejection = contents.quotaRejection(increment.key, valueBytes: value.count) {
+    if let rejection = contents.quotaRejection(increment.key, valueBytes: value.count, for: user) {
       return result(.refused(rejection))
     }
     _ = write(Put(key: increment.key, value: value, lease: lease), at: revision)

@@ -32,10 +32,13 @@ extension Store {
 ///
 /// Deletions in the same command earn no credit: they free no space before compaction.
 struct QuotaCheck {
+  private let user: String?
   private var added: [(index: Int, amount: QuotaTable.Amount)] = []
 
+  init(for user: String?) { self.user = user }
+
   mutating func add(_ key: Bytes, valueBytes: Int, to state: StoreView) throws(StoreRejection) {
-    try state.checkQuotas(key, valueBytes: valueBytes) { index, amount in
+    try state.checkQuotas(key, valueBytes: valueBytes, for: user) { index, amount in
       let slot = added.firstIndex { $0.index == index } ?? added.count
       if slot == added.count { added.append((index, QuotaTable.Amount())) }
       added[slot].amount.bytes += amount.bytes
@@ -48,37 +51,33 @@ struct QuotaCheck {
 extension StoreView {
   /// The rejection of a command with a single put, if it would exceed a quota.
   @inline(__always)
-  func quotaRejection(_ key: @autoclosure () -> Bytes, valueBytes: @autoclosure () -> Int)
-    -> StoreRejection?
-  {
+  func quotaRejection(
+    _ key: @autoclosure () -> Bytes, valueBytes: @autoclosure () -> Int, for user: String?
+  ) -> StoreRejection? {
     guard !quotas.isEmpty else { return nil }
     do throws(StoreRejection) {
-      try checkQuotas(key(), valueBytes: valueBytes()) { $1 }
+      try checkQuotas(key(), valueBytes: valueBytes(), for: user) { $1 }
       return nil
     } catch {
       return error
     }
   }
 
-  /// Whether the key is one of the few in the restart lock's queue, which no quota rejects.
-  private func joinsRestartLock(_ key: Bytes) -> Bool {
-    guard level >= .restartLockBeyondQuotas, key.starts(with: Self.restartQueue) else {
-      return false
-    }
-    let queued = KeyRange.prefix(Self.restartQueue).withBounds { live.stats(in: $0).records }
-    return queued < Limits.restartLockEntries
+  /// No quota rejects the restart lock for a user who could remove that quota.
+  private func isExemptFromQuotas(_ key: Bytes, for user: String?) -> Bool {
+    level >= .restartLockBeyondQuotas && key.starts(with: Self.restartQueue)
+      && (!auth.isEnabled || user == AuthChange.root)
   }
 
   private static let restartQueue = Array("\(Quota.restartLock)/".utf8)[...]
 
   /// - Parameter total: Returns what the command adds to a quota, up to and including this put.
   func checkQuotas(
-    _ key: Bytes, valueBytes: Int, total: (Int, QuotaTable.Amount) -> QuotaTable.Amount
+    _ key: Bytes, valueBytes: Int, for user: String?,
+    total: (Int, QuotaTable.Amount) -> QuotaTable.Amount
   ) throws(StoreRejection) {
     var index = key.withUnsafeBytes { quotas.innermost(over: $0) }
-    if index >= 0, key.count + valueBytes <= Limits.restartLockEntryBytes, joinsRestartLock(key) {
-      return
-    }
+    if index >= 0, isExemptFromQuotas(key, for: user) { return }
     while index >= 0 {
       let (used, limit) = (quotas.used[index], quotas.limit(of: index))
       // Look up whether the key is new only if one command could reach the quota's key limit.

@@ -12,12 +12,14 @@ extension Store {
   /// As in etcd, all comparisons, including nested ones, are evaluated before the first write. The
   /// steps then run in order, each seeing earlier writes. All writes share one revision, which is
   /// consumed only if something was written.
-  mutating func execute(_ transaction: Transaction, at revision: Revision) -> CommandResult {
+  mutating func execute(_ transaction: Transaction, at revision: Revision, for user: String?)
+    -> CommandResult
+  {
     let plan: TransactionPlan
     do throws(StoreRejection) {
       let footprint = try TransactionWriteSet(of: transaction)
       plan = try contents.plan(transaction, footprint, limitsOf: level)
-      if !contents.quotas.isEmpty { try plan.checkQuotas(against: contents) }
+      if !contents.quotas.isEmpty { try plan.checkQuotas(against: contents, for: user) }
     } catch {
       return result(.refused(error))
     }

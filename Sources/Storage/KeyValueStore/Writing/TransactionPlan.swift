@@ -33,8 +33,8 @@ struct TransactionPlan {
     }
   }
 
-  func checkQuotas(against state: StoreView) throws(StoreRejection) {
-    var check = QuotaCheck()
+  func checkQuotas(against state: StoreView, for user: String?) throws(StoreRejection) {
+    var check = QuotaCheck(for: user)
     try addPuts(to: &check, state)
   }
 
