@@ -30,6 +30,10 @@ package final class RestartTurn {
   }
 
   private static let lock = Quota.restartLock
+  /// Errors that say that the cluster will not store the lock. A timeout, for one, does not.
+  private static let lastingRejections: Set<ClientError.Code> = [
+    .diskFull, .memoryFull, .quotaExceeded, .overloaded, .badRequest,
+  ]
 
   private let node: NodeID
   private let monitor: any ProgressMonitor
@@ -180,24 +184,33 @@ package final class RestartTurn {
       }
       guard case .granted = result, lease == nil else { return result }
       let request = LockRequest(timeToLive: Limits.restartLockTTL)
-      lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
+      do throws(ClientError) {
+        lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
+      } catch {
+        guard Self.lastingRejections.contains(error.code) else { throw error }
+        return try await attemptByClock(because: error, insisting: insisting)
+      }
       // The previous holder may have stopped its node since the first check.
       result = try await judge(insisting: insisting)
       // Release the lock while this node cannot restart, because another node may be able to.
       if case .blocked = result { try await lease.take()?.revoke() }
       return result
     } catch {
-      guard error.code != .locked else { return .busy("another node has the turn") }
-      guard lease == nil, case .granted(let warnings) = result, let slot else {
-        return .busy(error.message)
-      }
-      let cause = "the restart lock cannot be taken (\(error.message))"
-      guard slot.isOpen(atSecond: time(nil)) else {
-        return .busy("\(cause), so the nodes take turns by the clock")
-      }
-      warn("\(cause); the next node may restart in \(Limits.restartSlotSeconds) s, if that is safe")
-      return .granted(warnings: warnings)
+      return .busy(error.code == .locked ? "another node has the turn" : error.message)
     }
+  }
+
+  private func attemptByClock(because error: ClientError, insisting: Bool)
+    async throws(ClientError) -> Attempt
+  {
+    let cause = "the restart lock cannot be taken (\(error.code.rawValue))"
+    let result = try await judge(insisting: insisting)
+    guard case .granted = result else { return result }
+    guard slot?.isOpen(atSecond: time(nil)) == true else {
+      return .busy("\(cause), so the nodes take turns by the clock")
+    }
+    warn("\(cause); the next node may restart in \(Limits.restartSlotSeconds) s, if that is safe")
+    return result
   }
 
   private func judge(insisting: Bool) async throws(ClientError) -> Attempt {
