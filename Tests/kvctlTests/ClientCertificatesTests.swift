@@ -1,8 +1,8 @@
-import Certificates
 import Foundation
 import KeyValueClient
 import Testing
 
+@testable import Certificates
 @testable import ClusterAdmin
 @testable import kvctl
 
@@ -15,17 +15,20 @@ struct ClientCertificatesTests {
     return (try issued.chainText, issued.keyText)
   }
 
-  @Test("its own certificate is renewed before it expires, and when the clock is set back")
+  @Test("its own certificate does not depend on the clock, and is renewed for another CA")
   func renewal() throws {
     let data = NSTemporaryDirectory() + "kvctl-test-" + UUID().uuidString
     try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: false)
     defer { try? FileManager.default.removeItem(atPath: data) }
     let directory = CertificateDirectory(in: data)
+    let ca = try CertificateAuthority(at: now)
+    try directory.write(ca, for: .node(1, since: 0), hosts: [], at: now)
+    let certificates = try ClientCertificates(of: directory)
+    let first = certificates.current()
+    let pair = try CertificateKeyPair(chain: #require(first.certificate), key: #require(first.key))
+    #expect(pair.expiry == ca.expiry && certificates.current() == first)
     try directory.write(CertificateAuthority(at: now), for: .node(1, since: 0), hosts: [], at: now)
-    let certificates = try ClientCertificates(of: directory, at: now)
-    let seen = [0, 1, 1800, -7200].map { certificates.current(at: now + $0).certificate }
-    #expect(seen[0] != nil && seen[0] == seen[1])
-    #expect(Set(seen).count == 3)
+    #expect(certificates.current().certificate != first.certificate)
   }
 
   @Test("replaced files are used once certificate and key match again")

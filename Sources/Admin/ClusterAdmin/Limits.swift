@@ -62,10 +62,4 @@ enum Limits {
   /// A host that accepts no connection for this long counts as unreachable. This allows for two
   /// lost packets.
   static let probeTimeout: Duration = .milliseconds(3500)
-  /// The lifetime of kvctl's self-issued client certificate, in seconds. Its expiry closes the
-  /// connection, so it must outlast a transfer or a wait for a lock. Its key is never stored.
-  static let certificateLifetime: Double = 30 * 86_400
-  /// The maximum age, in seconds, at which kvctl still uses its self-issued client certificate for
-  /// new connections.
-  static let certificateReuse: Double = 60
 }

@@ -103,7 +103,7 @@ package struct CARotation {
     _ members: [MembershipResponse.Member], trusting trusted: [CACertificate],
     signingWith next: CertificateAuthority? = nil
   ) async throws {
-    dialer.encrypt(try ClientCertificates(of: certificateDirectory, at: Date()))
+    dialer.encrypt(try ClientCertificates(of: certificateDirectory))
     let step = try CARotationStep(trusting: trusted, signingWith: next, by: current())
     for member in members {
       guard let endpoint = Endpoint(member.clientAddress) else { continue }

@@ -1,19 +1,19 @@
 package import AdminSupport
 package import Certificates
-package import FoundationEssentials
+internal import FoundationEssentials
 package import KeyValueClient
 internal import Synchronization
 
 /// Provides kvctl's current TLS material. It is reloaded for each new connection, because a watch
 /// or a lock can outlive a certificate.
 package final class ClientCertificates: Sendable {
-  private let load: @Sendable (_ previous: ClientEncryption, Date) throws -> ClientEncryption
+  private let load: @Sendable (_ previous: ClientEncryption) throws -> ClientEncryption
   private let latest: Mutex<ClientEncryption>
 
   /// Uses fixed TLS settings that are never reloaded.
   package init(_ fixed: ClientEncryption) {
     latest = Mutex(fixed)
-    load = { previous, _ in previous }
+    load = { previous in previous }
   }
 
   /// Loads PEM files, which may be replaced at any time. Throws unless they are usable now.
@@ -39,7 +39,7 @@ package final class ClientCertificates: Sendable {
       throw CommandFailure("\(problem): check \(files)")
     }
     latest = Mutex(first)
-    load = { previous, _ in
+    load = { previous in
       var next = previous
       next.authority = try Self.reread(ca) ?? previous.authority
       next.certificate = try Self.reread(certificate) ?? previous.certificate
@@ -48,21 +48,19 @@ package final class ClientCertificates: Sendable {
     }
   }
 
-  /// Uses the CA in a node's certificate directory to issue a short-lived client certificate for
+  /// Uses the CA in a node's certificate directory to issue a client certificate for
   /// the user root. The certificate is never stored. This grants no extra privilege, because anyone
   /// who can read the CA's key already has full control of the cluster.
-  package init(of directory: CertificateDirectory, at now: Date) throws {
+  package init(of directory: CertificateDirectory) throws {
     let trusted = try TextFileReader.contents(of: directory.caFile)
-    latest = Mutex(try Self.root(by: try? directory.ca(), trusting: trusted, at: now))
-    let issued = Mutex((at: now, trusting: trusted))
-    load = { previous, now in
-      try issued.withLock { issued in
-        // Use the absolute difference, because the clock may be set back.
-        let isOld = abs(now.timeIntervalSince(issued.at)) >= Limits.certificateReuse
+    latest = Mutex(try Self.root(by: try? directory.ca(), trusting: trusted))
+    let issuedWith = Mutex(trusted)
+    load = { previous in
+      try issuedWith.withLock { earlier in
         let trusted = try TextFileReader.contents(of: directory.caFile)
-        guard isOld || trusted != issued.trusting else { return previous }
-        let renewed = try Self.root(by: try? directory.ca(), trusting: trusted, at: now)
-        issued = (now, trusted)
+        guard trusted != earlier || previous.certificate == nil else { return previous }
+        let renewed = try Self.root(by: try? directory.ca(), trusting: trusted)
+        earlier = trusted
         return renewed
       }
     }
@@ -71,14 +69,14 @@ package final class ClientCertificates: Sendable {
   /// Issues a certificate for the user root directly from the CA.
   package convenience init(rootOf ca: CertificateAuthority) throws {
     let trusted = try CACertificate(ca).text
-    self.init(try Self.root(by: ca, trusting: trusted, at: Date()))
+    self.init(try Self.root(by: ca, trusting: trusted))
   }
 
   /// Reloads and returns the TLS settings. If the files are missing or only partly replaced,
   /// returns the last valid settings.
-  func current(at now: Date = Date()) -> ClientEncryption {
+  func current() -> ClientEncryption {
     latest.withLock { latest in
-      if let found = try? load(latest, now), found != latest,
+      if let found = try? load(latest), found != latest,
         TLSConnector.problem(with: found) == nil
       {
         latest = found
@@ -92,12 +90,13 @@ package final class ClientCertificates: Sendable {
     return try TextFileReader.contents(of: path)
   }
 
-  private static func root(
-    by ca: CertificateAuthority?, trusting trusted: String, at now: Date
-  ) throws -> ClientEncryption {
+  private static func root(by ca: CertificateAuthority?, trusting trusted: String) throws
+    -> ClientEncryption
+  {
     var found = ClientEncryption(clusterCA: try CACertificate.backdated(trusted))
     if let ca {
-      let root = try ca.issue(to: .user("root"), at: now, validity: Limits.certificateLifetime)
+      // It lasts as long as the CA, because this machine's clock may be far behind the others.
+      let root = try ca.issue(to: .user("root"), at: ca.expiry)
       found.certificate = try root.chainText
       found.key = root.keyText
     }

@@ -113,7 +113,7 @@ package final class Dialer: Sendable {
   package func encrypt(asRunningNodeIn data: String) {
     let directory = CertificateDirectory(in: data)
     guard !isEncrypted, let modes = try? directory.appliedModes().modes, modes.clients != .off,
-      let found = try? ClientCertificates(of: directory, at: Date())
+      let found = try? ClientCertificates(of: directory)
     else { return }
     encrypt(found)
   }
@@ -123,7 +123,7 @@ package final class Dialer: Sendable {
     let directory = CertificateDirectory(in: data)
     do {
       guard !isEncrypted, try directory.desiredModes().clients != .off else { return }
-      encrypt(try ClientCertificates(of: directory, at: Date()))
+      encrypt(try ClientCertificates(of: directory))
     } catch {
       throw CommandFailure("\(error)")
     }

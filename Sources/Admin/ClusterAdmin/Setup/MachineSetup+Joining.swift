@@ -187,7 +187,7 @@ extension MachineSetup {
     }
     let path = "\(directory)/n\(id)"
     try enrollment.write(for: file(id), in: path)
-    dialer.encrypt(try ClientCertificates(of: CertificateDirectory(in: path), at: .now))
+    dialer.encrypt(try ClientCertificates(of: CertificateDirectory(in: path)))
     // Remove the other node directories, which contain at most certificates from earlier join
     // attempts.
     for other in try LocalCluster.dataDirectories(directory) where other != path {

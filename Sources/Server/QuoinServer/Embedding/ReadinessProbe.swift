@@ -71,6 +71,8 @@ struct ReadinessProbe {
     let root = try directory.ca()?.issue(to: .user("root"), at: Date(), validity: 3600)
     let trusted = try String(contentsOfFile: directory.caFile, encoding: .utf8)
     return TLSConnector(
-      .init(authority: trusted, certificate: try root?.chainText, key: root?.keyText))
+      .init(
+        authority: try CACertificate.backdated(trusted), certificate: try root?.chainText,
+        key: root?.keyText))
   }
 }
