@@ -1,3 +1,4 @@
+import Glibc
 import HTTPAPI
 import NIOCore
 import Testing
@@ -31,6 +32,15 @@ struct MemoryPlanTests {
     #expect(throttled.limit == 300 << 20 && throttled.total == 8 << 30)
     #expect(MemoryPlan(.bytes(2 << 30), total: 400 << 20).limit == 300 << 20)
     #expect(MemoryPlan(.bytes(350 << 20), total: 400 << 20).limit == 350 << 20)
+  }
+
+  @Test("a limit that cannot be read is not taken for no limit", arguments: [ENOENT, EMFILE])
+  func unreadableLimit(code: Int32) {
+    let plan = MemoryPlan.ifReadable(nil) { path in
+      errno = code
+      return ["/proc/meminfo": "MemTotal: 1048576 kB", "/proc/self/cgroup": "0::/"][path]
+    }
+    #expect(plan?.total == (code == ENOENT ? 1 << 30 : nil))
   }
 
   @Test("memory is measured more often near the limit")

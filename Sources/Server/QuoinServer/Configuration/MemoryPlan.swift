@@ -1,4 +1,5 @@
 import ClientConnections
+import Glibc
 import HTTPAPI
 import RaftCore
 import Replica
@@ -24,8 +25,23 @@ struct MemoryPlan: Equatable, Sendable {
   private static let (connectionBytes, watchBytes) = (64 << 10, 8 << 10)
 
   /// Reads the limits that apply now.
-  init(_ configured: MemoryLimit?) {
-    self.init(configured, total: MemoryUsage.total, high: CgroupLimits().memoryHigh)
+  init(_ configured: MemoryLimit?, in cgroup: CgroupLimits = CgroupLimits()) {
+    self.init(configured, total: MemoryUsage.total(in: cgroup), high: cgroup.memoryHigh)
+  }
+
+  /// Nil if a limit may exist but cannot be read, as when file descriptors have run out.
+  static func ifReadable(
+    _ configured: MemoryLimit?, with read: @escaping (String) -> String? = KernelFile.read
+  ) -> MemoryPlan? {
+    var isComplete = true
+    let cgroup = CgroupLimits { path in
+      errno = 0
+      let text = read(path)
+      if text == nil, [EMFILE, ENFILE, ENOMEM].contains(errno) { isComplete = false }
+      return text
+    }
+    let plan = MemoryPlan(configured, in: cgroup)
+    return isComplete ? plan : nil
   }
 
   init(_ configured: MemoryLimit?, total: UInt64, high: UInt64? = nil) {

@@ -206,8 +206,9 @@ final class Node: RunningNode {
   /// Follows a cgroup's limits, which can change at any time.
   private func checkMemoryLimits() {
     nextLimitCheck = .now() + .seconds(1)
-    let plan = MemoryPlan(configuration.memory)
-    guard plan != memory.plan else { return }
+    guard let plan = MemoryPlan.ifReadable(configuration.memory), plan != memory.plan else {
+      return
+    }
     if plan.limit != memory.effectiveLimit {
       log.notice(
         "the memory available to this node has changed: memory.limit is \(plan.limit >> 20) MiB")

@@ -16,13 +16,15 @@ enum MemoryUsage {
   }
 
   /// The host's memory or the cgroup limit, whichever is lower.
-  static var total: UInt64 { min(meminfo("MemTotal:") ?? .max, CgroupLimits().memory ?? .max) }
+  static func total(in cgroup: CgroupLimits) -> UInt64 {
+    min(meminfo("MemTotal:", cgroup.read) ?? .max, cgroup.memory ?? .max)
+  }
 
   /// The host memory available without swapping.
-  static var available: UInt64? { meminfo("MemAvailable:") }
+  static var available: UInt64? { meminfo("MemAvailable:", KernelFile.read) }
 
-  private static func meminfo(_ name: String) -> UInt64? {
-    let line = KernelFile.read("/proc/meminfo")?.split(separator: "\n").first { $0.hasPrefix(name) }
+  private static func meminfo(_ name: String, _ read: (String) -> String?) -> UInt64? {
+    let line = read("/proc/meminfo")?.split(separator: "\n").first { $0.hasPrefix(name) }
     return line?.split(separator: " ").dropFirst().first.flatMap { UInt64($0) }.map { $0 << 10 }
   }
 }
