@@ -22,20 +22,28 @@ enum NodeListeners {
         .flatMap { addresses in
           let hints = addresses.map { loopbackHint(endpoint, at: IPAddress($0)) }
           if !hints.contains(nil), let hint = hints[0] { log.warning("\(key): \(hint)") }
-          // One of several addresses may come later, as by SLAAC, or be of a disabled IP version.
-          let isOptional = addresses.count > 1
-          let bound = addresses.map { address in
-            listen(address, isOptional).map { _ in }.flatMapErrorThrowing { error in
-              guard isOptional, (error as? IOError)?.errnoCode == EAFNOSUPPORT else { throw error }
-            }
-          }
-          return .andAllSucceed(bound, on: loop)
+          // One of several addresses may come later, as by SLAAC.
+          let bound = addresses.map { listen($0, addresses.count > 1) }
+          return EventLoopFuture.whenAllComplete(bound, on: loop).flatMapThrowing(requireListening)
         }.nonisolated().flatMapErrorThrowing { throw StartError.bind(key, endpoint, $0) }
     }
     hub.connectionRejection = OwnerCheck(configuration)?.rejection
     return bind("listen.peer", configuration.peer, with: hub.listen).assumeIsolated().flatMap {
       bind("listen.client", configuration.client, with: listeners.listen)
     }.map { listeners.start() }.nonisolated()
+  }
+
+  /// Tolerates addresses of a disabled IP version, and link-local ones without an interface, unless
+  /// there are no others.
+  @Sendable private static func requireListening(_ results: [Result<SocketAddress, any Error>])
+    throws
+  {
+    var skipped = 0
+    for case .failure(let error) in results {
+      skipped += 1
+      guard [EAFNOSUPPORT, EINVAL].contains((error as? IOError)?.errnoCode), skipped < results.count
+      else { throw error }
+    }
   }
 
   /// Every address of a name, or both wildcards for `[::]`. Never empty.
