@@ -46,7 +46,11 @@ extension ConfigurationFile {
     let grouped = values.sorted {
       sections.firstIndex(of: $0.key.section) ?? 0 < sections.firstIndex(of: $1.key.section) ?? 0
     }
-    for (key, value) in grouped where self[key] != key.canonical(value) {
+    // The last value of a key counts.
+    let unique = grouped.indices.filter { index in
+      !grouped[(index + 1)...].contains { $0.key == grouped[index].key }
+    }
+    for (key, value) in unique.map({ grouped[$0] }) where self[key] != key.canonical(value) {
       if let old = node(for: key) {
         let items = old.sequence?.compactMap(\.string)
         if items?.joined(separator: ",") == value.filter({ $0 != " " }) { continue }

@@ -17,7 +17,7 @@ extension EndToEnd {
       try await Cluster.expectOnMachine(
         Self.node + """
           ip address add fd77::1/64 dev eth0 nodad
-          names '10.77.0.1 one.test' 'fd77::1 one.test' 'fd77::9 one.test'
+          names '10.77.0.1 one.test' 'fd77::1 one.test' 'fd77::9 one.test' 'fe80::5 one.test'
           kvctl setup --plain --host one.test; boot
           serves() { for at in 10.77.0.1 '[fd77::1]'; do within curl -fsg $at:7379/readyz; done; }
           serves; within grep fd77::9 /var/lib/quoin/n1/hosts
@@ -71,6 +71,11 @@ extension EndToEnd {
           within curl -fsS --cacert d2/n2/tls/authority.pem https://203.0.113.2:7379/readyz
           kvctl setup | grep 'nothing was changed'
           fails kvctl setup --advertise 203.0.113.9
+          kvctl cluster secret secret; mkdir e3
+          kvctl setup --founders 203.0.113.5,203.0.113.6,203.0.113.7 --secret secret \\
+            --advertise 203.0.113.6 --client-port 7479 --peer-port 7480 --config e3/node.yaml \\
+            --data d3
+          kvnode --config e3/node.yaml --check-config; grep 'id: 2' e3/node.yaml
           """)
     }
 

@@ -75,8 +75,8 @@ package struct LocalNode {
     let nodes = try all(in: directory)
     guard !nodes.isEmpty else {
       throw CommandFailure(
-        "no node data in \(directory); specify the data directory with --data",
-        status: .usage)
+        "no node data in \(directory); run this on a member's machine, or specify the data "
+          + "directory with --data", status: .usage)
     }
     guard let found = nodes.first(where: { $0.certificateDirectory.hasCA }) else {
       throw CommandFailure(

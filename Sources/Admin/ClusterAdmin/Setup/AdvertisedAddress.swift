@@ -19,6 +19,18 @@ package enum AdvertisedAddress {
       "cannot reach \(endpoint): its name does not resolve, or there is no route to it")
   }
 
+  /// The address at which a node listens by default, if others reach it at `advertised`.
+  package static func own(behind advertised: String) async throws(CommandFailure) -> String {
+    guard let own = try? await toward(Endpoint(host: advertised, port: 7380)),
+      IPAddress(own)?.isLoopback != true
+    else {
+      throw CommandFailure(
+        "--advertise \(advertised) does not resolve to an address that this machine has a route "
+          + "to, other than loopback; correct it, or add --host", status: .usage)
+    }
+    return own
+  }
+
   /// The one of `hosts` that is this machine.
   package static func own(among hosts: [String]) throws(CommandFailure) -> String? {
     let own = hosts.filter { (try? check($0)) != nil }
@@ -53,7 +65,8 @@ package enum AdvertisedAddress {
     }
     guard PortOwner.bindError(socketAddress) != EADDRNOTAVAIL else {
       throw failure(
-        "is not an address of this machine: \(advice). Behind NAT, pass it as --advertise")
+        "is not an address of this machine: \(advice). Behind NAT, pass it as --advertise. On a "
+          + "machine that has moved, correct listen in node.yaml")
     }
   }
 }

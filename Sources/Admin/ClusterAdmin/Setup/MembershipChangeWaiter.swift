@@ -57,8 +57,10 @@ package struct MembershipChangeWaiter {
       }
       if let due = warnAt, due < .now, let status = try? await client.status() {
         warnAt = .now + .seconds(5)
-        if status.nodes.contains(where: { $0.id == node && !$0.reachable }) {
-          monitor.warn("node \(node.number) is unreachable; it must catch up to become a voter")
+        if let joiner = status.nodes.first(where: { $0.id == node && !$0.reachable }) {
+          monitor.warn(
+            "node \(node.number) is unreachable at \(joiner.peerAddress); it must catch up to "
+              + "become a voter. Behind NAT, it needs kvctl setup --advertise")
           warnAt = nil
         }
       }

@@ -39,7 +39,8 @@ struct RecoverAddressCommand: ParsableCommand {
       try printer.line(
         """
         next       set listen.peer to \(node.peer) and listen.client to \(node.client) in \
-        node.yaml, then start the node
+        node.yaml (behind NAT: node.name), check vip.address and addresses.networks, then start \
+        the node
         """)
     }
     try printer.flush()

@@ -158,7 +158,9 @@ struct SetupCommand: AsyncParsableCommand {
       ),
       (areHosts, "--host and --advertise take an address or a host name, without a port."),
       (
-        advertise.flatMap { IPAddress($0) }.map { $0.isUnspecified || $0.isMulticast } != true,
+        advertise.flatMap { IPAddress($0) }.map {
+          $0.isUnspecified || $0.isMulticast || $0.isLoopback
+        } != true,
         "--advertise must be an address that other machines can connect to."
       ),
       (
@@ -215,7 +217,7 @@ struct SetupCommand: AsyncParsableCommand {
     }
     if host == nil, join == nil, let advertise {
       var completed = self
-      completed.host = try await AdvertisedAddress.toward(Endpoint(host: advertise, port: peerPort))
+      completed.host = try await AdvertisedAddress.own(behind: advertise)
       return try await completed.run()
     }
     let dialer = Dialer()

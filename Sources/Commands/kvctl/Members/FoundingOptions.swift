@@ -49,7 +49,8 @@ struct FoundingOptions: ParsableArguments {
     guard let own, let node, node > hosts.count else {
       throw CommandFailure(
         "\(own ?? "this machine") is not among --founders; to add it, give --host and a --node "
-          + "above \(hosts.count) that no other machine has. Behind NAT, give --advertise",
+          + "above \(hosts.count) that no other machine has. Behind NAT, list each founder "
+          + "exactly as its --advertise",
         status: .usage)
     }
     return (node, own)
