@@ -42,6 +42,15 @@ def plug(interface: str, bridge: str) -> None:
     _ip(f"link set {interface} up master {bridge}")
 
 
+def add_tap(name: str, bridge: str | None = None, address: str | None = None) -> None:
+    """The port of an emulator: on a bridge, or a link to this process with an `address`."""
+    _ip(f"tuntap add {name} mode tap", f"link set {name} up")
+    if bridge:
+        plug(name, bridge)
+    if address:
+        _ip(f"address add {address} dev {name}")
+
+
 class Namespace:
     """A host on a bridge's /24 network. Its name is also that of its port on the bridge."""
 
