@@ -116,6 +116,16 @@ struct RestartTurnTests {
     #expect((StopCheck(status).rolloutObstacle != nil) == waits)
   }
 
+  @Test("a rollout waits for a third member that is not a voter yet")
+  func rolloutBesideJoiner() {
+    var status = cluster(voters: 2, dead: 0)
+    #expect(StopCheck(status).rolloutObstacle == nil)
+    var joiner = cluster(voters: 3, dead: 0).nodes[2]
+    joiner.memberStatus = .joining
+    status.nodes.append(joiner)
+    #expect(StopCheck(status).rolloutObstacle != nil)
+  }
+
   @Test("the node's unit waits for the mount of its data, and names no path of its backups")
   func mounts() throws {
     func text(_ data: String, _ backups: String, isMounted: Bool = false) -> String? {

@@ -54,11 +54,14 @@ package struct StopCheck: Sendable {
   /// StatefulSet does. Nil if it would cost no quorum that exists now.
   package var rolloutObstacle: String? {
     let voters = status.nodes.filter(\.isVoter).sorted { $0.id < $1.id }
-    guard voters.count > 2, voters.count(where: \.reachable) > voters.count / 2 else { return nil }
+    // A member that is rejoining will be the third voter.
+    guard status.nodes.count(where: { $0.memberStatus != .nonMember }) > 2,
+      voters.count(where: \.reachable) > voters.count / 2
+    else { return nil }
     guard assessment.quorum.hasLeaderAndQuorum else { return leadershipObstacle }
     guard assessment.toleratedFailures == 0 else { return nil }
     guard let first = voters.firstIndex(where: { !$0.canStore }) else {
-      return "a voter is catching up"
+      return "a member is catching up"
     }
     // The rollout begins with these, and waits for them.
     guard voters[first...].contains(where: \.canStore) else { return nil }

@@ -21,11 +21,12 @@ struct ClusterWaitCommand: AsyncParsableCommand {
       as in a Kubernetes rollout.
       """)
   var rollout = false
+  @OptionGroup var secret: SecretOption
   @OptionGroup var connection: ConnectionOptions
 
   func run() async throws {
     if rollout { return try await waitForRollout() }
-    let client = try connection.client(dialer: Dialer())
+    let client = try connection.client(dialer: secret.dialer())
     let deadline = ContinuousClock.now + connection.timeout.duration
     var readiness = MaintenanceReadiness()
     while !readiness.isSettled {
@@ -44,7 +45,7 @@ struct ClusterWaitCommand: AsyncParsableCommand {
 
   /// Asks all endpoints, because one that is cut off sees no quorum although the others have one.
   private func waitForRollout() async throws {
-    let dialer = Dialer()
+    let dialer = try secret.dialer()
     let endpoints = try connection.resolved(dialer: dialer)
     let deadline = ContinuousClock.now + connection.timeout.duration
     var passes = 0
