@@ -111,7 +111,8 @@ struct ClusterAssessmentTests {
       field.write(&details, field.kind == .boolean ? "true" : isLinks ? "7=loss:5" : "7")
     }
     #expect(NodeInfoField.forPeers.allSatisfy { $0.read(details) != $0.read(NodeProcessInfo()) })
-    #expect(Mirror(reflecting: details).children.count == NodeInfoField.forPeers.count)
+    let sent = Mirror(reflecting: details).children.filter { $0.label != "memberNames" }
+    #expect(sent.count == NodeInfoField.forPeers.count)
     var writer = ByteWriter(capacity: 0)
     details.write(to: &writer)
     var reader = ByteReader(writer.bytes[...])

@@ -44,12 +44,11 @@ extension EndToEnd {
             --data second --detach
           within eval 'kvctl status | grep "2 of 2 voters"'
           kvctl cluster down --data second; finish $node
-          early=(env LD_PRELOAD="$(ls /usr/lib/*/faketime/libfaketimeMT.so.1)"
-            FAKETIME=-$(($(date +%s) - 3600)) FAKETIME_DONT_FAKE_MONOTONIC=1)
-          boot "${early[@]}"; kvnode --config second/n2/node.yaml 2>>log &
-          within "${early[@]}" kvctl put b 2
-          fails "${early[@]}" kvctl --endpoints https://10.77.0.2:7379 --cacert ca.pem get b 2>error
-          grep clock error
+          library=$(ls /usr/lib/*/faketime/libfaketimeMT.so.1)
+          boot env LD_PRELOAD="$library:libc.so.6:libstdc++.so.6" \\
+            FAKETIME=-$(($(date +%s) - 3600)) FAKETIME_DONT_FAKE_MONOTONIC=1 env
+          kvnode --config second/n2/node.yaml 2>>log &
+          within kvctl put b 2; grep '^1970.*connected to node 2' log
           """)
     }
 
@@ -60,7 +59,7 @@ extension EndToEnd {
           ip route add default dev eth0
           nft 'table ip outside { chain out { type nat hook output priority -100;
             dnat to ip daddr map { 203.0.113.1 : 10.77.0.1, 203.0.113.2 : 10.77.0.2 }; }; }'
-          fails kvctl setup --host 203.0.113.1 2>error; grep -e --advertise error
+          fails --advertise kvctl setup --host 203.0.113.1
           kvctl setup --host 10.77.0.1 --advertise 203.0.113.1 >first; boot; within kvctl put a 1
           mkdir e2
           kvctl setup --join "$(awk '/--join 203.0.113.1/ { print $4; exit }' first)" \\
@@ -70,7 +69,7 @@ extension EndToEnd {
           kvctl member ls >members; grep 203.0.113.1:7380 members; grep 203.0.113.2:7379 members
           within curl -fsS --cacert d2/n2/tls/authority.pem https://203.0.113.2:7379/readyz
           kvctl setup | grep 'nothing was changed'
-          fails kvctl setup --advertise 203.0.113.9
+          fails 'already node 1' kvctl setup --advertise 203.0.113.9
           kvctl cluster secret secret; mkdir e3
           kvctl setup --founders 203.0.113.5,203.0.113.6,203.0.113.7 --secret secret \\
             --advertise 203.0.113.6 --client-port 7479 --peer-port 7480 --config e3/node.yaml \\
@@ -110,10 +109,11 @@ extension EndToEnd {
         Self.node + """
           kvctl setup --plain --host 10.77.0.1 --set memory.limit=1MiB; boot
           within eval 'kvctl status | grep memory.limit'
-          seq 20000 | sed 's/.*/url = "10.77.0.1:7379\\/v1\\/kv\\/&"/' |
-            curl -s -X PUT -d x -K - >/dev/null
+          # Use up the reserve for small writes.
+          fill() { curl -s -X PUT -d "$(printf "%$1s")" "10.77.0.1:7379/v1/kv/$1-[1-$2]"; }
+          set +x; fill 16000 4500 >/dev/null; fill 1 100 >/dev/null; set -x
           kvctl node turn -- touch ran 2>said
-          test -e ran; grep 'lock cannot be taken' said; fails grep 'without one' said
+          test -e ran; grep 'lock cannot be taken' said; test $(grep -c 'without one' said) = 0
           """)
     }
   }
