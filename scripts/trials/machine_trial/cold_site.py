@@ -27,6 +27,11 @@ EXPORT {{
   FSAL {{ Name = VFS; }}
 }}
 """
+# The services of the two addresses, which pass requests on to the server.
+_RELAYS = {
+    "names": f"UDP4-RECVFROM:53,bind={_NAMES},fork UDP4-SENDTO:{_SERVER}:53",
+    "files": f"TCP4-LISTEN:2049,bind={_FILES},fork,reuseaddr TCP4:{_SERVER}:2049",
+}
 # systemd advances an unset clock to the date of its own release.
 _LOST_CLOCK = """[Unit]
 DefaultDependencies=no
@@ -67,6 +72,12 @@ class ColdSiteDrill:
         with ThreadPoolExecutor() as pool:
             list(pool.map(action, self.guests))
 
+    def _boot_all(self) -> None:
+        # An emulator ends with the thread that has started it.
+        for guest in self.guests:
+            guest.power_on()
+        self._on_all(Guest.wait_for_boot)
+
     def _write(self, key: str) -> None:
         """Writes through the VIP, and waits until every node's backups have the write."""
         tls = ssl.create_default_context(cafile=self._secret / "tls.crt")
@@ -99,25 +110,29 @@ class ColdSiteDrill:
         )
 
         def install(guest: Guest) -> None:
-            guest.boot()
             guest.install(self._package)
             for file in self._secret.iterdir():
                 guest.write(f"secret/{file.name}", file.read_bytes(), "600")
+            for name, relay in _RELAYS.items():
+                unit = f"[Service]\nExecStart=socat {relay}\n"
+                guest.write(f"/etc/systemd/system/{name}.service", unit)
             guest.must(
                 f"echo nameserver {_SERVER} >/etc/resolv.conf && mkdir /mnt/nas && "
                 f"mount -t nfs4 {_SERVER}:/backups /mnt/nas && "
-                f"kvctl setup --founders {_FOUNDERS} --secret secret --vip {_VIP} --balancer "
+                f"kvctl setup --founders {_FOUNDERS} --secret secret --vip {_VIP} "
                 f"--networks 10.0.0.0/24 --backup /mnt/nas/{guest.name} --set profile=wan "
-                "--set health.moves=off",
+                "--set health.moves=off --unit names.service --unit files.service",
                 seconds=_PATIENCE,
             )
 
+        self._boot_all()
         self._on_all(install)
         self.guests[0].must(
             f"""set -e
-            until kvctl cluster wait --timeout 2m; do sleep 1; done
-            kvctl balancer add names {_NAMES}:53 --udp --backends {_SERVER}:53 --backend-check tcp
-            kvctl balancer add files {_FILES}:2049 --backends {_SERVER}:2049
+            kvctl() {{ command kvctl "$@" --timeout 2m; }}
+            until kvctl cluster wait; do sleep 1; done
+            kvctl address add {_NAMES} --name names --unit names.service
+            kvctl address add {_FILES} --name files --unit files.service
             kvctl role add app
             kvctl role permit app readwrite app/ --prefix
             echo correct-horse | kvctl user add app --role app --password-file /dev/stdin""",
@@ -136,10 +151,11 @@ class ColdSiteDrill:
 
     def _boot_from_cold(self) -> str:
         self._on_all(Guest.cut_power)
-        self._on_all(Guest.boot)
+        self._boot_all()
         self._write("app/after")
         for guest in self.guests:
-            text = guest.must("date +%Y && getent hosts n1.site.test && kvctl get app/before")
+            text = guest.must("date +%Y && kvctl get app/before --timeout 1m")
+            guest.must("until getent hosts n1.site.test; do sleep 1; done")
             if not text.startswith("1970"):
                 raise Failed(f"{guest.name}'s clock is not in 1970: {text}")
         status = self.guests[0].run("kvctl status").text

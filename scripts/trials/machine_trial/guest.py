@@ -106,7 +106,7 @@ class Guest:
 
     def run(self, command: str, typed: bytes = b"", seconds: float = 300) -> Result:
         """Runs a Bash command as root, in root's home."""
-        with socket.create_connection(self._agent, timeout=5) as agent:
+        with socket.create_connection(self._agent, timeout=min(seconds, 60)) as agent:
             agent.settimeout(seconds)
             agent.sendall(command.encode() + b"\0" + typed)
             agent.shutdown(socket.SHUT_WR)
@@ -120,7 +120,10 @@ class Guest:
         return Result(int(status), text.decode(errors="replace"))
 
     def must(self, command: str, typed: bytes = b"", seconds: float = 300) -> str:
-        result = self.run(command, typed, seconds)
+        try:
+            result = self.run(command, typed, seconds)
+        except OSError as error:
+            raise Failed(f"{self.name}: {command}: {error}") from error
         if result.status != 0:
             raise Failed(f"{self.name}: {command} exited with {result.status}:\n{result.text}")
         return result.text
@@ -132,7 +135,7 @@ class Guest:
     def save_journal(self) -> None:
         """Writes the journal beside the console's log, if the machine still responds."""
         with contextlib.suppress(OSError, Failed):
-            journal = self.run("journalctl --output=short-monotonic --no-hostname", seconds=60)
+            journal = self.run("journalctl --output=short-monotonic --no-hostname")
             self.console.with_suffix(".journal").write_text(journal.text)
 
     def install(self, package: pathlib.Path) -> None:

@@ -317,6 +317,7 @@ class KernelDrill:
         events = "/sys/fs/cgroup/system.slice/quoin-kvnode.service/memory.events"
         guest.must(f"while grep -q '^oom_kill 0' {events}; do sleep 1; done; sleep 3")
         self._kvctl("address rm 10.0.0.81")
+        guest.must("while pgrep -x hog; do sleep 1; done")
         if self._node_pid() != pid:
             raise Unmet("the node did not survive the OOM kill of a check")
         return "the kernel kills a check that exceeds the memory limit, and not the node"
