@@ -93,7 +93,7 @@ class ColdSiteDrill:
             return revision > 0
 
         def is_backed_up(guest: Guest) -> bool:
-            command = [self._kvctl, "restore", self._backups / guest.name]
+            command = [str(self._kvctl), "restore", str(self._backups / guest.name)]
             text = subprocess.run(command, capture_output=True, text=True, check=False).stdout
             return any(int(found) >= revision for found in re.findall(r"revision (\d+)", text))
 

@@ -52,7 +52,7 @@ class KernelDrill:
             host.network_shell("echo 1 >/proc/sys/net/ipv4/ip_forward")
         backend = self._hosts[2]
         backend.accept_direct(_DIRECT)
-        server = [*backend.prefix, "python3", "-m", "http.server", "80", "--directory", work]
+        server = [*backend.prefix, "python3", "-m", "http.server", "80", "--directory", str(work)]
         self._backend = Process(server, work / "backend.log")
         # The guest's clock falls behind while it works, so the others must be patient with it.
         settings = {
@@ -120,13 +120,15 @@ class KernelDrill:
         self._guest.must(command, seconds=_PATIENCE)
 
     def _lead(self) -> None:
+        # On a busy host the guest's clock is so slow that it can take the previous holder's last
+        # frames for a conflict, and pass the leadership on.
         def has_moved() -> bool:
             with contextlib.suppress(Failed):
-                return bool(self._kvctl(f"leader move {_GUEST}"))
+                self._kvctl(f"leader move {_GUEST}")
+                return f" {_VIP}/" in self._guest.must("sleep 1; ip -o address")
             return False
 
-        wait_until("the guest to lead", has_moved, _PATIENCE)
-        self._wait_for_address(_VIP)
+        wait_until("the guest to lead and hold the VIP", has_moved, _PATIENCE)
 
     @contextlib.contextmanager
     def _pinging(self, address: str) -> Iterator[list[int]]:
