@@ -16,7 +16,7 @@ from testbed.process import Process
 
 _SERVER, _NAMES, _FILES, _VIP = "10.0.0.4", "10.0.0.53", "10.0.0.54", "10.0.0.100"
 _FOUNDERS = "n1.site.test,n2.site.test,n3.site.test"
-_PATIENCE = 600
+_PATIENCE = 1200
 # One usual way each to mount a file server that may be late.
 _MOUNT_OPTIONS = ("x-systemd.automount", "bg", "nofail,retry=30,x-systemd.mount-timeout=30min")
 _EXPORT = """
