@@ -57,7 +57,6 @@ enum KVNode {
     configuration.version = String(cString: build_version())
     configuration.processMetrics = HeapStatistics.write
     configuration.purgeHeap = HeapStatistics.purge
-    keepCodeResident()
     ChildProcess.isOutputBlocked.withLock { $0 = { logWriter.isBlocked } }
     do {
       try RootPrivilegeDropper.dropPrivileges(configuration) { warn($0) }
@@ -69,16 +68,6 @@ enum KVNode {
       terminate(1, "kvnode: \(error)")
     }
     logWriter.finish()
-  }
-
-  /// In a full cgroup, the kernel evicts the node's code before it kills a hook, and the node then
-  /// stalls on page faults. Locks the pages of the mappings so far once they are used, if the limit
-  /// is raised as by the node's unit. The store is mapped later.
-  private static func keepCodeResident() {
-    let onFault: Int32 = 4  // MCL_ONFAULT
-    var limit = rlimit()
-    getrlimit(__rlimit_resource_t(__RLIMIT_MEMLOCK.rawValue), &limit)
-    if limit.rlim_cur >= 1 << 30 { mlockall(MCL_CURRENT | onFault) }
   }
 
   /// Replaces this process with `kvctl member join`, which joins the cluster and then starts
