@@ -70,11 +70,11 @@ extension EndToEnd {
           within curl -fsS --cacert d2/n2/tls/authority.pem https://203.0.113.2:7379/readyz
           kvctl setup | grep 'nothing was changed'
           fails 'already node 1' kvctl setup --advertise 203.0.113.9
-          kvctl cluster secret secret; mkdir e3
+          kvctl cluster secret secret; mkdir /etc/e3
           kvctl setup --founders 203.0.113.5,203.0.113.6,203.0.113.7 --secret secret \\
-            --advertise 203.0.113.6 --client-port 7479 --peer-port 7480 --config e3/node.yaml \\
-            --data d3
-          kvnode --config e3/node.yaml --check-config; grep 'id: 2' e3/node.yaml
+            --advertise 203.0.113.6 --client-port 7479 --peer-port 7480 \\
+            --config /etc/e3/node.yaml --data /var/lib/d3
+          kvnode --config /etc/e3/node.yaml --check-config; grep 'id: 2' /etc/e3/node.yaml
           """)
     }
 
