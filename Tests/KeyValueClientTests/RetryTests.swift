@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import NIOCore
 import TestTraits
 import Testing
 
@@ -64,6 +65,20 @@ struct RetryTests {
       try await KeyValueClient.of([server]).put(ClientFixtures.key, ClientFixtures.value).revision
         == Revision(7))
     #expect(server.requests.count == 4)
+  }
+
+  @Test("no retry starts so late that a held write's rejection could miss the deadline")
+  func heldUntilTimeout() async throws {
+    let server = try await ScriptedServer.start { _, request in
+      let timeout = request.line.split(separator: "timeout_ms=").last.flatMap { Int64($0) }
+      return .delayed(.milliseconds(timeout ?? 0), .error(503, "no_quorum", outcome: "not_applied"))
+    }
+    let error = await failure { () throws(ClientError) in
+      try await KeyValueClient.of([server], deadline: .seconds(5))
+        .put(ClientFixtures.key, ClientFixtures.value)
+    }
+    // The attempts leave 2 s, 800 ms and 320 ms.
+    #expect(error?.outcome == .notApplied && server.requests.count <= 3)
   }
 
   @Test("a refusal that is not retryable is final")

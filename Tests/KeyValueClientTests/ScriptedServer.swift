@@ -14,6 +14,8 @@ final class ScriptedServer: Sendable {
     case rawThenReset(String)
     /// Sends a complete response with `Content-Length`.
     case reply(Int, String, headers: [String])
+    /// Performs the action after a delay.
+    indirect case delayed(TimeAmount, Action)
     /// Never responds.
     case hang
     /// Sends a response with a filler body of `bytes` bytes.

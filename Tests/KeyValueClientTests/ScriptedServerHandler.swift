@@ -43,6 +43,8 @@ final class ScriptedServerHandler: ChannelInboundHandler {
   private func perform(_ action: ScriptedServer.Action, _ context: ChannelHandlerContext) {
     switch action {
     case .hang: break
+    case .delayed(let delay, let action):
+      context.eventLoop.assumeIsolated().scheduleTask(in: delay) { self.perform(action, context) }
     case .raw(let text): send(text, context)
     case .rawThenReset(let text):
       // SO_LINGER 0: close sends a reset.

@@ -87,9 +87,10 @@ extension KeyValueClient {
       if wasWaiting(failure, for: clock.now - startTime) { outage.end() }
       // Do not retry if too little time is left for a reply. The new attempt would time out, and
       // the caller would get an unknown outcome instead of a definite rejection.
-      guard clock.now + wait + failure.retryTime(after: clock.now - startTime) < deadline,
-        !outage.record(failure, at: clock.now)
-      else { throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
+      let needed = failure.retryTime(after: clock.now - startTime, of: configuration.deadline)
+      guard clock.now + wait + needed < deadline, !outage.record(failure, at: clock.now) else {
+        throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown)
+      }
       // Stop retrying if the task is canceled during the backoff.
       if !skipsBackoff, (try? await clock.sleep(for: wait)) == nil {
         throw retryPolicy.finalError(failure, isUnknown: isUnknown)
@@ -297,9 +298,12 @@ extension Connection {
 
 extension RequestAttemptError {
   /// The time that another attempt needs, if this one took `duration`. A leadership transfer fails
-  /// only after an election timeout, and the server gets just a part of the remaining time.
-  fileprivate func retryTime(after duration: Duration) -> Duration {
-    max(Limits.minAttemptTime, error.code == .transferFailed ? duration * 3 : .zero)
+  /// only after an election timeout, and the server gets just a part of the remaining time. A node
+  /// that held this attempt until it timed out will hold the next one too, so the rest of the time
+  /// must suffice for a late rejection to arrive.
+  fileprivate func retryTime(after duration: Duration, of deadline: Duration) -> Duration {
+    if error.code == .transferFailed { return max(Limits.minAttemptTime, duration * 3) }
+    return max(Limits.minAttemptTime, isFromServer ? min(duration, deadline / 10) : .zero)
   }
 
   /// Whether the cluster's table of idempotency keys is full, so that the write might succeed
