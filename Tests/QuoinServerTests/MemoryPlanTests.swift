@@ -34,6 +34,13 @@ struct MemoryPlanTests {
     #expect(MemoryPlan(.bytes(350 << 20), total: 400 << 20).limit == 350 << 20)
   }
 
+  @Test("the code stays locked in a full node, unless the data needs its room")
+  func lockedCode() {
+    let (usual, small) = (MemoryPlan(nil, total: 512 << 20), MemoryPlan(nil, total: 128 << 20))
+    #expect(usual.hasRoomForCode(beside: usual.limit))
+    #expect(small.hasRoomForCode(beside: 30 << 20) && !small.hasRoomForCode(beside: small.limit))
+  }
+
   @Test("a limit that cannot be read is not taken for no limit", arguments: [ENOENT, EMFILE])
   func unreadableLimit(code: Int32) {
     let plan = MemoryPlan.ifReadable(nil) { path in

@@ -1,5 +1,6 @@
 import CBuildInfo
 import CCrashReport
+import CHeap
 import CProcess
 import ChildProcesses
 import FoundationEssentials
@@ -57,6 +58,7 @@ enum KVNode {
     configuration.version = String(cString: build_version())
     configuration.processMetrics = HeapStatistics.write
     configuration.purgeHeap = HeapStatistics.purge
+    configuration.setCodeLocked = { code_set_locked($0) }
     ChildProcess.isOutputBlocked.withLock { $0 = { logWriter.isBlocked } }
     do {
       try RootPrivilegeDropper.dropPrivileges(configuration) { warn($0) }

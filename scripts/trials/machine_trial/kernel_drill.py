@@ -311,12 +311,13 @@ class KernelDrill:
         guest = self._guest
         pid = self._node_pid()
         guest.must("systemctl set-property --runtime quoin-kvnode MemoryMax=160M")
-        hog = "sleep 1; [ $(cat /proc/$$/oom_score_adj) = 1000 ] && tail /dev/zero"
+        # Many small processes, so that the node is the largest in its cgroup.
+        hog = "for _ in $(seq 20); do { head -c 12M /dev/zero; sleep 20; } | tail & done; wait"
         guest.write("/etc/quoin/programs/hog", f"#!/bin/sh\n{hog}\n", "755")
         check = "--check program:hog --check-timeout 30s --interval 30s"
         self._kvctl(f"address add 10.0.0.81 --name hog --nodes {_GUEST} {check}")
         events = "/sys/fs/cgroup/system.slice/quoin-kvnode.service/memory.events"
-        guest.must(f"while grep -q '^oom_kill 0' {events}; do sleep 1; done; sleep 1")
+        guest.must(f"while grep -q '^oom_kill 0' {events}; do sleep 1; done; sleep 3")
         self._kvctl("address rm 10.0.0.81")
         guest.must("while pgrep -x hog; do sleep 1; done")
         if self._node_pid() != pid:

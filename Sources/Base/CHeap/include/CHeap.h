@@ -1,6 +1,7 @@
 #ifndef CHEAP_H
 #define CHEAP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /// Linking this module makes jemalloc(3) the program's allocator, configured in heap.c.
@@ -16,5 +17,9 @@ int heap_number(const char *name, size_t *number);
 
 /// Returns all free pages to the kernel now, instead of within ten seconds.
 void heap_purge(void);
+
+/// Locks or unlocks the pages of the program and its libraries that have been or will be used, as
+/// far as RLIMIT_MEMLOCK allows.
+void code_set_locked(bool is_locked);
 
 #endif

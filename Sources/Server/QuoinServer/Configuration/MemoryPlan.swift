@@ -23,6 +23,8 @@ struct MemoryPlan: Equatable, Sendable {
   private static let fullHeadroom = 2 << 30
   /// While the data leaves room, connections and watches may each take about half of the memory.
   private static let (connectionBytes, watchBytes) = (64 << 10, 8 << 10)
+  /// An upper bound on the pages of kvnode and its libraries that a node uses.
+  private static let codeBytes: UInt64 = 48 << 20
 
   /// Reads the limits that apply now.
   init(_ configured: MemoryLimit?, in cgroup: CgroupLimits = CgroupLimits()) {
@@ -59,6 +61,11 @@ struct MemoryPlan: Equatable, Sendable {
 
   /// The use at which loading a snapshot is abandoned, before the OOM killer acts.
   var loadingLimit: UInt64 { total / 10 * 9 }
+
+  /// Whether the code can stay locked in memory beside `used` bytes. In a full cgroup, the kernel
+  /// would otherwise evict it again and again instead of killing a hook, and the node would stall.
+  /// Without that room, locked pages would get the node itself killed.
+  func hasRoomForCode(beside used: UInt64) -> Bool { used + Self.codeBytes < loadingLimit }
 
   /// Why a node with this much data cannot run here.
   func shortage(for data: UInt64) -> String {

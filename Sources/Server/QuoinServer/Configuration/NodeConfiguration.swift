@@ -60,6 +60,8 @@ package struct NodeConfiguration: Sendable {
   package var processMetrics: (@Sendable (inout MetricsPage) -> Void)?
   /// Returns the allocator's free pages to the kernel. It can take long.
   package var purgeHeap: @Sendable () -> Void = {}
+  /// Locks the program's code in memory, or unlocks it.
+  package var setCodeLocked: @Sendable (Bool) -> Void = { _ in }
   /// The version string reported in status and metrics. kvnode appends its Git commit ID.
   package var version = ProcessMetadata.version
 

@@ -43,6 +43,7 @@ final class Node: RunningNode {
   private var memory: MemoryPressureMonitor
   private var isReloading = false
   private var isMemoryHigh = false
+  private var isCodeLocked = false
   private var nextPurge = NIODeadline.distantPast
   private var nextLimitCheck = NIODeadline.distantPast
   private var nextMemoryCheck: Scheduled<Void>?
@@ -227,6 +228,10 @@ final class Node: RunningNode {
 
   private func checkMemory() {
     guard let used = MemoryUsage.used else { return }
+    if memory.plan.hasRoomForCode(beside: used) != isCodeLocked {
+      isCodeLocked.toggle()
+      configuration.setCodeLocked(isCodeLocked)
+    }
     // Pages that the allocator keeps for reuse count against the container's limit too.
     if used > memory.effectiveLimit / 10 * 8, .now() >= nextPurge {
       nextPurge = .now() + .milliseconds(100)

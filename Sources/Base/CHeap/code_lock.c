@@ -1,0 +1,22 @@
+#define _GNU_SOURCE
+#include <link.h>
+#include <sys/mman.h>
+
+#include "CHeap.h"
+
+// mlockall(2) would also lock the heap, whose pages jemalloc could then not return.
+static int lock_segments(struct dl_phdr_info *object, size_t size, void *is_locked) {
+  for (int index = 0; index < object->dlpi_phnum; index++) {
+    const ElfW(Phdr) *segment = &object->dlpi_phdr[index];
+    if (segment->p_type != PT_LOAD) continue;
+    void *start = (void *)(object->dlpi_addr + segment->p_vaddr);
+    if (*(bool *)is_locked) {
+      mlock2(start, segment->p_filesz, MLOCK_ONFAULT);
+    } else {
+      munlock(start, segment->p_filesz);
+    }
+  }
+  return 0;
+}
+
+void code_set_locked(bool is_locked) { dl_iterate_phdr(lock_segments, &is_locked); }
