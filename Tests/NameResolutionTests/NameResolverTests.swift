@@ -31,19 +31,19 @@ struct NameResolverTests {
     resolver = NameResolver { [server] host throws(NameResolver.Failure) in try server.query(host) }
   }
 
-  private func lookUp(_ host: String, patience: TimeAmount? = .milliseconds(20)) async throws
+  private func lookUp(_ host: String, timeout: TimeAmount? = .milliseconds(20)) async throws
     -> [String]
   {
     let loop = MultiThreadedEventLoopGroup.singleton.next()
-    return try await resolver.addresses(of: host, port: 7, on: loop, patience: patience).get()
+    return try await resolver.addresses(of: host, port: 7, on: loop, timeout: timeout).get()
       .map { "\($0.ipAddress ?? "") \($0.port ?? 0)" }
   }
 
   @Test("an answer replaces the saved addresses, and a failure does not")
   func saved() async throws {
     resolver.restore("10.0.0.1 node\n10.0.0.3 gone\nfd00::3 gone\nnonsense\n? gone\n")
-    #expect(try await lookUp("node", patience: nil) == ["10.0.0.2 7"])
-    #expect(try await lookUp("gone", patience: nil) == ["10.0.0.3 7", "fd00::3 7"])
+    #expect(try await lookUp("node", timeout: nil) == ["10.0.0.2 7"])
+    #expect(try await lookUp("gone", timeout: nil) == ["10.0.0.3 7", "fd00::3 7"])
     #expect(resolver.keep("gone").failure?.description == "gone: unknown")
     #expect(resolver.keep("node").addresses == ["10.0.0.2"])
     await #expect(throws: NameResolver.Failure.self) { try await lookUp("gone-unsaved") }

@@ -40,11 +40,11 @@ package final class NameResolver: Sendable {
   // MARK: Looking up
 
   /// Completes with at least one address.
-  /// - Parameter patience: How long a lookup may run before kept addresses are used. Nil waits for
+  /// - Parameter timeout: How long a lookup may run before kept addresses are used. Nil waits for
   ///   its result.
   package func addresses(
     of host: String, port: Int = 0, on loop: any EventLoop,
-    patience: TimeAmount? = Limits.lookupPatience
+    timeout: TimeAmount? = Limits.lookupTimeout
   ) -> EventLoopFuture<[SocketAddress]> {
     if let literal = try? SocketAddress(ipAddress: host, port: port) {
       return loop.makeSucceededFuture([literal])
@@ -55,7 +55,7 @@ package final class NameResolver: Sendable {
       var name = names[host] ?? Name()
       defer { names[host] = name }
       startLookup(of: host, &name)
-      let deadline = name.addresses.isEmpty ? nil : patience.map { name.latestStart + $0 }
+      let deadline = name.addresses.isEmpty ? nil : timeout.map { name.latestStart + $0 }
       guard name.waiters != nil else { return (name.addresses, .distantPast) }
       if deadline ?? .distantFuture > .now() { name.waiters?.append(promise) }
       return deadline.map { (name.addresses, $0) }

@@ -58,16 +58,16 @@ enum NodeListeners {
         }
       }
     }
-    @Sendable func lookUp(patience: TimeAmount?) -> EventLoopFuture<[SocketAddress]> {
+    @Sendable func lookUp(timeout: TimeAmount?) -> EventLoopFuture<[SocketAddress]> {
       NameResolver.shared
-        .addresses(of: endpoint.host, port: endpoint.port, on: loop, patience: patience)
+        .addresses(of: endpoint.host, port: endpoint.port, on: loop, timeout: timeout)
         .flatMapThrowing { found in
           let own = found.count > 1 ? found.filter { !vips.contains($0.ipAddress ?? "") } : found
           let isUsable = own.compactMap { IPAddress($0) }.contains {
             $0.isLoopback || $0.isUnspecified || HostInterface.isAssigned($0)
           }
           // bind(2) decides about a single address, which ip_nonlocal_bind may allow.
-          guard isUsable || own.count == 1 && patience == nil else {
+          guard isUsable || own.count == 1 && timeout == nil else {
             throw IOError(errnoCode: EADDRNOTAVAIL, reason: "bind")
           }
           return own
@@ -75,8 +75,8 @@ enum NodeListeners {
     }
     NameResolver.shared.keep(endpoint.host)
     // If the machine has moved, its saved addresses are of no use.
-    return lookUp(patience: .seconds(1)).flatMapError { error in
-      error is IOError ? lookUp(patience: nil) : loop.makeFailedFuture(error)
+    return lookUp(timeout: .seconds(1)).flatMapError { error in
+      error is IOError ? lookUp(timeout: nil) : loop.makeFailedFuture(error)
     }
   }
 
