@@ -9,26 +9,31 @@ internal import NetworkTypes
 package enum AdvertisedAddress {
   /// Returns the source address that the kernel selects for `endpoint`. No packet is sent.
   package static func toward(_ endpoint: Endpoint) async throws(CommandFailure) -> String {
+    var cause = "it has no local address"
     do {
       let channel = try await DatagramBootstrap(group: MultiThreadedEventLoopGroup.singleton)
         .connect(host: endpoint.host, port: Int(endpoint.port)).get()
       defer { channel.close(promise: nil) }
       if let own = channel.localAddress?.ipAddress { return own }
-    } catch {}
-    throw CommandFailure(
-      "cannot reach \(endpoint): its name does not resolve, or there is no route to it")
+    } catch {
+      let code = (error as? IOError)?.errnoCode
+      cause = code.map { String(cString: strerror($0)) } ?? "its name does not resolve"
+    }
+    throw CommandFailure("cannot reach \(endpoint): \(cause)")
   }
 
   /// The address at which a node listens by default, if others reach it at `advertised`.
   package static func own(behind advertised: String) async throws(CommandFailure) -> String {
-    guard let own = try? await toward(Endpoint(host: advertised, port: 7380)),
-      IPAddress(own)?.isLoopback != true
-    else {
-      throw CommandFailure(
-        "--advertise \(advertised) does not resolve to an address that this machine has a route "
-          + "to, other than loopback; correct it, or add --host", status: .usage)
+    let problem: String
+    do throws(CommandFailure) {
+      let own = try await toward(Endpoint(host: advertised, port: 7380))
+      guard IPAddress(own)?.isLoopback == true else { return own }
+      problem = "it is a loopback address"
+    } catch {
+      problem = error.message
     }
-    return own
+    throw CommandFailure(
+      "--advertise \(advertised): \(problem); correct it, or add --host", status: .usage)
   }
 
   /// The one of `hosts` that is this machine.
