@@ -103,6 +103,19 @@ extension EndToEnd {
           """)
     }
 
+    @Test("a request for the lock that times out gives no turn")
+    func lostLockRequest() async throws {
+      try await Cluster.expectOnMachine(
+        Self.node + """
+          kvctl setup --plain --host 10.77.0.1; boot; within kvctl put a 1
+          # Drop the segments that begin with "POST /v1/loc", after a header of 32 bytes.
+          nft 'table ip loss { chain in { type filter hook input priority 0
+            tcp dport 7379 @th,256,96 0x504f5354202f76312f6c6f63 drop; }; }'
+          fails 'may not restart now' kvctl node turn --wait 5s -- touch ran
+          test ! -e ran; test $(grep -c 'by the clock' said) = 0
+          """)
+    }
+
     @Test("a node that can store no lock waits for its time, and does not waive its turn")
     func turnWithoutLock() async throws {
       try await Cluster.expectOnMachine(
