@@ -67,14 +67,19 @@ struct RetryTests {
     #expect(server.requests.count == 4)
   }
 
-  @Test("no retry starts so late that a held write's rejection could miss the deadline")
-  func heldUntilTimeout() async throws {
+  @Test(
+    "no retry starts so late that a held write's rejection could miss the deadline",
+    arguments: [0, 2])
+  func heldUntilTimeout(stoppedNodes: Int) async throws {
+    var stopped: [ScriptedServer] = []
+    for _ in 0..<stoppedNodes { stopped.append(try await .start { _, _ in .hang }) }
     let server = try await ScriptedServer.start { _, request in
       let timeout = request.line.split(separator: "timeout_ms=").last.flatMap { Int64($0) }
       return .delayed(.milliseconds(timeout ?? 0), .error(503, "no_quorum", outcome: "not_applied"))
     }
+    for node in stopped { try await node.stop() }
     let error = await failure { () throws(ClientError) in
-      try await KeyValueClient.of([server], deadline: .seconds(5))
+      try await KeyValueClient.of([server] + stopped, deadline: .seconds(5))
         .put(ClientFixtures.key, ClientFixtures.value)
     }
     // The attempts leave 2 s, 800 ms and 320 ms.

@@ -37,7 +37,7 @@ extension KeyValueClient {
     defer { endRequest() }
     let clock = ContinuousClock()
     var deadline = clock.now + configuration.deadline + request.wait
-    var random = SeededRandom(seed: .random(in: .min ... .max))
+    var (random, longestHold) = (SeededRandom(seed: .random(in: .min ... .max)), Duration.zero)
     var rotation = EndpointRotation(
       configuration.endpoints, preferred: preferredEndpoint.current(at: clock.now))
     var (isUnknown, attempts, outage) = (false, 0, OutageTracker(configuration))
@@ -87,16 +87,20 @@ extension KeyValueClient {
       if wasWaiting(failure, for: clock.now - startTime) { outage.end() }
       // Do not retry if too little time is left for a reply. The new attempt would time out, and
       // the caller would get an unknown outcome instead of a definite rejection.
-      let needed = failure.retryTime(after: clock.now - startTime, of: configuration.deadline)
-      guard clock.now + wait + needed < deadline, !outage.record(failure, at: clock.now) else {
-        throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown)
-      }
+      if failure.isFromServer { longestHold = max(longestHold, clock.now - startTime) }
+      let needed = max(failure.retryTime(after: clock.now - startTime), margin(after: longestHold))
+      guard clock.now + wait + needed < deadline, !outage.record(failure, at: clock.now)
+      else { throw retryPolicy.finalError(outage.cause(of: failure), isUnknown: isUnknown) }
       // Stop retrying if the task is canceled during the backoff.
       if !skipsBackoff, (try? await clock.sleep(for: wait)) == nil {
         throw retryPolicy.finalError(failure, isUnknown: isUnknown)
       }
     }
   }
+
+  /// The time to leave for a retry once a node has held an attempt for `hold`. It may hold the next
+  /// one until its timeout too, and on a busy host that rejection arrives late.
+  private func margin(after hold: Duration) -> Duration { min(hold, configuration.deadline / 10) }
 
   /// Whether an attempt was blocked on a working node, for example waiting for a lock. That time
   /// does not count as an outage. A node that is already stopping responds at once.
@@ -298,12 +302,9 @@ extension Connection {
 
 extension RequestAttemptError {
   /// The time that another attempt needs, if this one took `duration`. A leadership transfer fails
-  /// only after an election timeout, and the server gets just a part of the remaining time. A node
-  /// that held this attempt until it timed out will hold the next one too, so the rest of the time
-  /// must suffice for a late rejection to arrive.
-  fileprivate func retryTime(after duration: Duration, of deadline: Duration) -> Duration {
-    if error.code == .transferFailed { return max(Limits.minAttemptTime, duration * 3) }
-    return max(Limits.minAttemptTime, isFromServer ? min(duration, deadline / 10) : .zero)
+  /// only after an election timeout, and the server gets just a part of the remaining time.
+  fileprivate func retryTime(after duration: Duration) -> Duration {
+    max(Limits.minAttemptTime, error.code == .transferFailed ? duration * 3 : .zero)
   }
 
   /// Whether the cluster's table of idempotency keys is full, so that the write might succeed
