@@ -39,6 +39,7 @@ struct MemoryPlanTests {
     let (usual, small) = (MemoryPlan(nil, total: 512 << 20), MemoryPlan(nil, total: 128 << 20))
     #expect(usual.hasRoomForCode(beside: usual.limit))
     #expect(small.hasRoomForCode(beside: 30 << 20) && !small.hasRoomForCode(beside: small.limit))
+    #expect(!MemoryPlan(nil, total: 8 << 30, high: 128 << 20).hasRoomForCode(beside: small.limit))
   }
 
   @Test("a limit that cannot be read is not taken for no limit", arguments: [ENOENT, EMFILE])

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE
 #include <link.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 
 #include "CHeap.h"
 
@@ -17,6 +18,14 @@ static int lock_segments(struct dl_phdr_info *object, size_t size, void *is_lock
     }
   }
   return 0;
+}
+
+void code_raise_lock_limit(void) {
+  const struct rlimit wanted = {256 << 20, 256 << 20};
+  struct rlimit limit;
+  if (getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_max < wanted.rlim_max) {
+    setrlimit(RLIMIT_MEMLOCK, &wanted);
+  }
 }
 
 void code_set_locked(bool is_locked) { dl_iterate_phdr(lock_segments, &is_locked); }

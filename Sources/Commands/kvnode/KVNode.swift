@@ -59,6 +59,7 @@ enum KVNode {
     configuration.processMetrics = HeapStatistics.write
     configuration.purgeHeap = HeapStatistics.purge
     configuration.setCodeLocked = { code_set_locked($0) }
+    code_raise_lock_limit()
     ChildProcess.isOutputBlocked.withLock { $0 = { logWriter.isBlocked } }
     do {
       try RootPrivilegeDropper.dropPrivileges(configuration) { warn($0) }

@@ -18,6 +18,9 @@ int heap_number(const char *name, size_t *number);
 /// Returns all free pages to the kernel now, instead of within ten seconds.
 void heap_purge(void);
 
+/// Raises RLIMIT_MEMLOCK for `code_set_locked`, if the process is privileged.
+void code_raise_lock_limit(void);
+
 /// Locks or unlocks the pages of the program and its libraries that have been or will be used, as
 /// far as RLIMIT_MEMLOCK allows.
 void code_set_locked(bool is_locked);

@@ -65,7 +65,7 @@ struct MemoryPlan: Equatable, Sendable {
   /// Whether the code can stay locked in memory beside `used` bytes. In a full cgroup, the kernel
   /// would otherwise evict it again and again instead of killing a hook, and the node would stall.
   /// Without that room, locked pages would get the node itself killed.
-  func hasRoomForCode(beside used: UInt64) -> Bool { used + Self.codeBytes < loadingLimit }
+  func hasRoomForCode(beside used: UInt64) -> Bool { used + Self.codeBytes < usable / 10 * 9 }
 
   /// Why a node with this much data cannot run here.
   func shortage(for data: UInt64) -> String {

@@ -264,6 +264,8 @@ final class Node: RunningNode {
 
   func close() -> EventLoopFuture<Void> {
     nextMemoryCheck?.cancel()
+    // The process may go on to load a snapshot, and start another node.
+    configuration.setCodeLocked(false)
     relocation?.stop()
     gateway.reporter?.stop()
     let released = address.stop()
