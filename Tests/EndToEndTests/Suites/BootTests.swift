@@ -113,6 +113,23 @@ extension EndToEnd {
             tcp dport 7379 @th,256,96 0x504f5354202f76312f6c6f63 drop; }; }'
           fails 'may not restart now' kvctl node turn --wait 5s -- touch ran
           test ! -e ran; test $(grep -c 'by the clock' said) = 0
+          timeout 60 kvctl node turn --force -- touch ran; test -e ran
+          """)
+    }
+
+    @Test("a leader whose follower's disk is full takes its turn by the clock")
+    func turnBesideFullDisk() async throws {
+      try await Cluster.expectOnMachine(
+        Self.node + """
+          kvctl setup --plain --host 10.77.0.1; boot; within kvctl put a 1
+          mkdir d2; mount -t tmpfs -o size=200m none d2
+          kvnode --node-id 2 --node-data d2/n2 --listen-client 10.77.0.2:7379 \\
+            --listen-peer 10.77.0.2:7380 2>>log &
+          within kvctl member add 2 --peer 10.77.0.2:7380 --client 10.77.0.2:7379
+          within eval 'kvctl status | grep "2 of 2 voters"'
+          while head -c 1M /dev/urandom | kvctl put large -; do cat /dev/zero >>d2/x || true; done
+          within eval 'kvctl status -o json | grep disk_full'
+          kvctl node turn --wait 40s -- touch ran 2>said; grep 'lock cannot be taken' said
           """)
     }
 

@@ -46,6 +46,9 @@ package final class RestartTurn {
   /// The commit index of the previous status.
   private var commit: LogIndex?
   private var slot: RestartSlot?
+  /// Whether too many voters' disks are full to commit a write. It then times out at a leader that
+  /// has room.
+  private var areDisksFull = false
   /// Whether the restart proceeds without the cluster's restart lock.
   private var isWaived = false
   private var warned: Set<String> = []
@@ -91,7 +94,7 @@ package final class RestartTurn {
       let insists = policy == .force || policy == .proceed && .now >= end - wait / 4
       let reason: String
       var isOver = ContinuousClock.now >= limit
-      switch await attempt(insisting: insists) {
+      switch await attempt(insisting: insists, isForced: policy == .force) {
       case .granted(let warnings):
         for warning in warnings { warn("during the restart, \(warning)") }
         if policy == .force { file?.waive() }
@@ -169,7 +172,7 @@ package final class RestartTurn {
     return nil
   }
 
-  private func attempt(insisting: Bool) async -> Attempt {
+  private func attempt(insisting: Bool, isForced: Bool) async -> Attempt {
     var result: Attempt
     do throws(ClientError) { result = try await judge(insisting: insisting) } catch {
       // Users can overload a node, but that is no lack of a quorum.
@@ -187,7 +190,8 @@ package final class RestartTurn {
       do throws(ClientError) {
         lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
       } catch {
-        guard Self.lastingRejections.contains(error.code) else { throw error }
+        let isLasting = Self.lastingRejections.contains(error.code) || areDisksFull
+        guard isLasting, error.code != .locked else { throw error }
         return try await attemptByClock(because: error, insisting: insisting)
       }
       // The previous holder may have stopped its node since the first check.
@@ -196,7 +200,8 @@ package final class RestartTurn {
       if case .blocked = result { try await lease.take()?.revoke() }
       return result
     } catch {
-      return .busy(error.code == .locked ? "another node has the turn" : error.message)
+      guard error.code != .locked else { return .busy("another node has the turn") }
+      return isForced ? .unavailable(error.message, isFinal: true) : .busy(error.message)
     }
   }
 
@@ -227,6 +232,8 @@ package final class RestartTurn {
     }
     let check = StopCheck(status)
     slot = RestartSlot(of: node, in: status)
+    let voters = status.nodes.filter(\.isVoter)
+    areDisksFull = voters.count { $0.has(.diskFull) } * 2 >= voters.count
     let earlier = commit ?? .zero
     commit = status.nodes.map(\.commitIndex).max()
     guard check.assessment.quorum.hasLeaderAndQuorum else {
