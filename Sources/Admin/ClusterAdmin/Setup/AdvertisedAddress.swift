@@ -19,7 +19,7 @@ package enum AdvertisedAddress {
       let code = (error as? IOError)?.errnoCode
       cause = code.map { String(cString: strerror($0)) } ?? "its name does not resolve"
     }
-    throw CommandFailure("cannot reach \(endpoint): \(cause)")
+    throw CommandFailure("cannot reach \(endpoint.host): \(cause)")
   }
 
   /// The address at which a node listens by default, if others reach it at `advertised`.
@@ -28,12 +28,12 @@ package enum AdvertisedAddress {
     do throws(CommandFailure) {
       let own = try await toward(Endpoint(host: advertised, port: 7380))
       guard IPAddress(own)?.isLoopback == true else { return own }
-      problem = "it is a loopback address"
+      problem = "\(advertised) is a loopback address"
     } catch {
       problem = error.message
     }
     throw CommandFailure(
-      "--advertise \(advertised): \(problem); correct it, or add --host", status: .usage)
+      "\(problem); correct --advertise, or add --host", status: .usage)
   }
 
   /// The one of `hosts` that is this machine.

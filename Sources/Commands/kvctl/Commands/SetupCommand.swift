@@ -149,18 +149,21 @@ struct SetupCommand: AsyncParsableCommand {
 
   func validate() throws {
     let areHosts = [host, advertise].compactMap(\.self).allSatisfy {
-      Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil
+      Endpoint(host: $0, port: 1).isUsable && Endpoint($0) == nil && !$0.hasPrefix("[")
     }
     let rules: [(Bool, String)] = [
       (
         clientPort > 0 && peerPort > 0 && clientPort != peerPort,
         "--client-port and --peer-port must be two different, nonzero ports."
       ),
-      (areHosts, "--host and --advertise take an address or a host name, without a port."),
+      (
+        areHosts,
+        "--host and --advertise take an address or a host name, without a port or brackets."
+      ),
       (
         advertise.flatMap { IPAddress($0) }.map {
           $0.isUnspecified || $0.isMulticast || $0.isLoopback
-        } != true,
+        } != true && advertise != "localhost",
         "--advertise must be an address that other machines can connect to."
       ),
       (
