@@ -2,6 +2,7 @@ import BinaryCodec
 import ClientConnections
 import ClientProtocol
 import ClientServices
+import Glibc
 import NIOCore
 import NIOEmbedded
 import RaftTypes
@@ -205,6 +206,18 @@ struct RequestOrderTests {
     }
     #expect(try http.responses().map(\.status) == [200, 404])
     #expect(!http.isOpen)
+  }
+
+  @Test("a slow password check counts toward timeout_ms, but leaves a quarter of it")
+  func slowPasswordCheck() throws {
+    let users = ManualAuthenticator()
+    http.server.services.authenticator = users
+    http.server.services.requiresAuthentication = true
+    try http.request("PUT", "/v1/kv/a?timeout_ms=20", "Authorization: Basic YTpi", body: [1])
+    usleep(20_000)
+    try #require(users.pending.count == 1)
+    users.pending.removeFirst()(.success(.cluster))
+    #expect(http.node.pendingCalls.map(\.call.timeoutMilliseconds) == [5])
   }
 }
 

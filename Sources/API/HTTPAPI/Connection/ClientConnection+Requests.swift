@@ -137,12 +137,16 @@ extension ClientConnection {
     }
     guard let role else { return proceed() }
     request.credential = request.fields.credential ?? certificate
+    let start: NIODeadline? = if case .basic = request.credential { .now() } else { nil }
     server.services.authenticate(
       request.credential, as: role, action: request.route.name, isStillNeeded: isStillNeeded
     ) { result in
       switch result {
       case .success(let caller):
         request.caller = caller
+        if let start {
+          request.passwordCheckMilliseconds += UInt64((.now() - start).nanoseconds / 1_000_000)
+        }
         if caller != nil { request.account = request.client.identify(caller) }
         proceed()
       case .failure(let error): completion(request.response(denying: error))

@@ -8,9 +8,18 @@ internal import JSONText
 /// Parsers for values that several routes share.
 extension Request {
   /// Returns the request's `timeout_ms`, or nil if absent.
-  func timeout(_ limits: Limits) throws(ClientError) -> TimeSpan? {
+  func duration(_ limits: Limits) throws(ClientError) -> TimeSpan? {
     try parameters.number(.timeout, atMost: limits.maxTimeoutMilliseconds)
       .map { .milliseconds(UInt64($0)) }
+  }
+
+  /// Returns what the password check has left of `timeout_ms`, because the client gives up soon
+  /// after that time. A quarter always remains, so that a busy host still serves the request.
+  func timeout(_ limits: Limits) throws(ClientError) -> TimeSpan? {
+    try duration(limits).map { whole in
+      let spent = min(passwordCheckMilliseconds, whole.milliseconds * 3 / 4)
+      return .milliseconds(whole.milliseconds - spent)
+    }
   }
 
   /// Creates a context for a request that needs several calls to the node. The caller must end it.

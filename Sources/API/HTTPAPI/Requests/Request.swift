@@ -25,6 +25,7 @@ final class Request {
   var account: ClientAccount
   /// Whether the credentials were checked early, because the body is large.
   var isBodyAuthorized = false
+  var passwordCheckMilliseconds: UInt64 = 0
   var isAtVirtualAddress = false
   /// The state that a redirect passes on to the next node if a drain interrupts the request.
   var resumeParameters: [(QueryParameter, String)] = []

@@ -35,7 +35,7 @@ enum ElectionRoutes {
       .get, "/v1/elections/{name}/watch",
       "streams the leader, one line per change; `token` is null while there is none"
     ) { request, limits throws(ClientError) in
-      let duration = try request.timeout(limits)
+      let duration = try request.duration(limits)
       return .run { ElectionLeaderStream(request, on: $0, duration: duration) }
     },
   ]

@@ -28,7 +28,7 @@ final class WatchResponseSource: StreamingResponseSource {
     (self.clientRequest, self.mode, self.request, self.server) = (
       clientRequest, mode, request, server
     )
-    var duration = try request.timeout(server.limits)
+    var duration = try request.duration(server.limits)
     if case .once = mode {
       let wait = try request.duration(.wait).map { min($0, Limits.keyWaitMilliseconds) }
       duration = duration ?? wait.map { .milliseconds($0) } ?? server.limits.defaultTimeout
