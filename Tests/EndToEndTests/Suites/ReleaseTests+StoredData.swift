@@ -45,14 +45,18 @@ extension EndToEnd.ReleaseTests {
         try release.launch([1, 2], in: cluster, as: old)
         try await cluster.waitUntilServing()
         try release.launch([3], in: cluster)
-        let node = cluster.client(at: cluster.endpoint(3), deadline: .seconds(8))
+        let node = cluster.client(at: cluster.endpoint(3), deadline: .seconds(15))
         _ = try await eventually("the node says why it is not ready") {
           let reply = try? cluster.http("GET /readyz?verbose", at: 3)
           return reply?.status == 503 && reply?.text.contains("cluster upgrade") == true
             ? true : nil
         }
-        let error = await #expect(throws: ClientError.self) { try await node.put("new", "x") }
-        #expect(error?.outcome == .notApplied && error?.message.contains("cluster upgrade") == true)
+        // On a busy host, the first check of the password can outlast an attempt, and a write's
+        // outcome would then be unknown. A read is repeated.
+        _ = try await node.get("new")
+        let error = try await #require(throws: ClientError.self) { try await node.put("new", "x") }
+        #expect(error.outcome == .notApplied, "\(error)")
+        #expect(error.message.contains("cluster upgrade"))
         let status = try await cluster.ctl("status")
         #expect(status.output.contains("serves only from feature level 6"), "\(status.output)")
         #expect(!status.output.contains("in progress"))
