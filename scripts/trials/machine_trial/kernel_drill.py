@@ -191,6 +191,8 @@ class KernelDrill:
 
     def _reboot(self) -> str:
         self._guest.must("until systemctl --quiet is-active shop; do sleep 0.5; done; sleep 2")
+        # As after a package's installation. systemd then reads transient units back from files.
+        self._guest.must("systemctl daemon-reload")
         self._guest.reboot()
         self._wait_for_guest()
         self._wait_for_address(_UNIT_ADDRESS)

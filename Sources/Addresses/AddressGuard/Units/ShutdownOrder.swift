@@ -18,10 +18,12 @@ struct ShutdownOrder {
       if try command?.result() != nil { command = nil }
       guard isActive, !exchange(&hasTried, with: true) else { return }
       let (permit, pin) = (SystemdUnitPaths.permit(of: unit), SystemdUnitPaths.pin(of: unit))
+      // Without semicolons: systemd 252 saves them with a backslash, which a reload then keeps.
+      let wait = "while (test -e \(permit) -a ! -e \(pin)) do (sleep 0.05) done"
       let properties = [
         "Description=Quoin: delays the stop of \(unit) in a reboot",
         "After=\(names.joined(separator: " "))",
-        "ExecStop=/bin/sh -c 'while [ -e \(permit) -a ! -e \(pin) ]; do sleep 0.05; done'",
+        "ExecStop=/bin/sh -c '\(wait)'",
         "TimeoutStopSec=\(Limits.shutdownDelaySeconds)",
       ]
       let options = ["--quiet", "--no-block", "--collect", "--remain-after-exit"]
