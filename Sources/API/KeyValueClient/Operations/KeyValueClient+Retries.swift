@@ -85,8 +85,7 @@ extension KeyValueClient {
         skipsBackoff
         ? .zero : configuration.backoff.wait(before: attempts, floor: failure.retryAfter, &random)
       if wasWaiting(failure, for: clock.now - startTime) { outage.end() }
-      // Do not retry if too little time is left for a reply. The new attempt would time out, and
-      // the caller would get an unknown outcome instead of a definite rejection.
+      // A retry with too little time for its reply would turn a rejection into an unknown outcome.
       if failure.isFromServer { longestHold = max(longestHold, clock.now - startTime) }
       let needed = max(failure.retryTime(after: clock.now - startTime), margin(after: longestHold))
       guard clock.now + wait + needed < deadline, !outage.record(failure, at: clock.now)
