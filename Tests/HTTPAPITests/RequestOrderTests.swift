@@ -214,6 +214,8 @@ struct RequestOrderTests {
     http.server.services.authenticator = users
     http.server.services.requiresAuthentication = true
     try http.request("PUT", "/v1/kv/a?timeout_ms=20", "Authorization: Basic YTpi", body: [1])
+    // The check is timed by the real clock, which an embedded loop cannot advance. Sleeping longer
+    // changes nothing, because the result is already at its floor.
     usleep(20_000)
     try #require(users.pending.count == 1)
     users.pending.removeFirst()(.success(.cluster))
