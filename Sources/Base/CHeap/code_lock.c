@@ -21,11 +21,14 @@ static int lock_segments(struct dl_phdr_info *object, size_t size, void *is_lock
 }
 
 void code_raise_lock_limit(void) {
-  const struct rlimit wanted = {256 << 20, 256 << 20};
+  const rlim_t wanted = 256 << 20;
   struct rlimit limit;
-  if (getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_max < wanted.rlim_max) {
-    setrlimit(RLIMIT_MEMLOCK, &wanted);
-  }
+  if (getrlimit(RLIMIT_MEMLOCK, &limit) != 0 || limit.rlim_cur >= wanted) return;
+  const struct rlimit raised = {wanted, limit.rlim_max > wanted ? limit.rlim_max : wanted};
+  if (setrlimit(RLIMIT_MEMLOCK, &raised) == 0) return;
+  // Without CAP_SYS_RESOURCE, the soft limit can still rise to the hard one.
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_MEMLOCK, &limit);
 }
 
 void code_set_locked(bool is_locked) { dl_iterate_phdr(lock_segments, &is_locked); }
