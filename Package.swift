@@ -211,9 +211,8 @@ let ioTargets: [Target] = [
   library(
     "Sources/Server/Credentials",
     [
-      "ClientConnections",
-      "BinaryCodec", "ClientProtocol", "ClientServices", "JSONText", "KeyValueStore",
-      "LoopEnvironment",
+      "BinaryCodec", "ClientConnections", "ClientProtocol", "ClientServices", "Determinism",
+      "JSONText", "KeyValueStore", "LoopEnvironment",
     ],
     external: nio + crypto),
   library(

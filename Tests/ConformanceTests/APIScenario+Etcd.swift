@@ -98,7 +98,7 @@ extension APIScenario {
     #expect(try await root.call("/auth/role/list").roles.list.contains(named))
     try await root.call("/auth/role/revoke", EtcdClient.range(prefix, ["role": name]))
     #expect(try await root.call("/auth/role/get", ["role": name]).perm == .null)
-    try await expectRejection(etcd: "invalid auth token") { try await other.get(prefix + "a") }
+    try await expectRejection(etcd: "permission denied") { try await other.get(prefix + "a") }
     try await root.call("/auth/user/revoke", ["name": name, "role": name])
     #expect(try await root.call("/auth/user/get", ["name": name]).roles == .null)
     try await root.call("/auth/user/delete", ["name": name])

@@ -256,6 +256,12 @@ extension APIScenario {
     defer { watch.exchange.close() }
     try await root.call("POST", role + "/forbid", ["prefix": prefix])
     #expect(try await watch.exchange.complete().json.error != .null)
+    try await expectRejection(v1: "permission_denied") { try await other.get(prefix + "a") }
+    #expect(try await root.call("POST", user + "/certificate").key.text.contains("PRIVATE KEY"))
+    let change = ["old_password": "other-s3cret", "password": "third-s3cret", "overlap": "1h"]
+    try await other.call("POST", "/v1/auth/password", change)
+    try await other.call("GET", "/v1/users")
+    try await root.call("POST", user + "/revoke-tokens")
     try await expectRejection(v1: "unauthenticated") { try await other.get(prefix + "a") }
     try await root.call("POST", user + "/revoke", ["role": name])
     #expect(try await find(root.call("GET", "/v1/users").users)?.roles == .array([]))

@@ -14,19 +14,21 @@ final class AuthenticatorHarness: @unchecked Sendable {
   let loop: any EventLoop
   let authenticator: UserAuthenticator
   var store = Store()
-  var time: UInt64 = 1_000_000
+  /// The renewals that the authenticator has submitted, and that are not applied yet.
+  var renewals: [AuthChange] = []
 
   let cache: CredentialCache
 
   deinit { cache.stop() }
 
-  init(cache: CredentialCache = CredentialCache()) {
+  init(cache: CredentialCache = CredentialCache(), level: FeatureLevel = .newest) {
     self.cache = cache
     loop = MultiThreadedEventLoopGroup.singleton.next()
     let clock = ManualClock()
     self.clock = clock
     authenticator = UserAuthenticator(on: loop, cache: cache, strength: (1, 1)) { clock.time }
-    apply(.level(.newest))
+    apply(.level(level))
+    authenticator.renew = { [unowned self] in renewals.append(.renewToken($0, $1)) }
   }
 
   final class ManualClock: @unchecked Sendable { var time: UInt64 = 1_000_000 }
@@ -35,14 +37,25 @@ final class AuthenticatorHarness: @unchecked Sendable {
   func apply(_ payload: Payload) {
     _ = store.apply(
       Entry(
-        position: LogPosition(term: Term(1), index: store.appliedIndex.next), logTime: .zero,
-        payload: payload))
+        position: LogPosition(term: Term(1), index: store.appliedIndex.next),
+        logTime: LogTime(milliseconds: clock.time), payload: payload))
   }
 
   func change(_ changes: AuthChange...) async throws {
     try await loop.submit {
       let caller = self.store.requiresAuthentication ? Caller.cluster : nil
       self.apply(.command(Command(.auth(changes), caller: caller).encoded()[...]))
+      self.authenticator.update(self.store.auth)
+    }.get()
+  }
+
+  /// Moves the clock and the log's time, and applies the submitted renewals.
+  func advance(hours: Double) async throws {
+    for renewal in renewals { try await change(renewal) }
+    renewals = []
+    clock.time += UInt64(hours * 3_600_000)
+    try await loop.submit {
+      self.apply(.snapshotMark)
       self.authenticator.update(self.store.auth)
     }.get()
   }

@@ -35,7 +35,7 @@ struct UserAuthenticatorTests {
     await #expect(throws: ClientError.self) { try await harness.identify(Self.basic) }
   }
 
-  @Test("a token works on any node until it expires or password or permissions change")
+  @Test("a token works on any node until it expires or the password changes")
   func tokens() async throws {
     let harness = try await makeHarness()
     func token() async throws -> Credential {
@@ -48,18 +48,15 @@ struct UserAuthenticatorTests {
     try await other.change(.addRole("nobody's"))
     #expect(try await other.identify(first) == harness.identify(first))
     try await harness.change(.grant(role: "web", to: "ann"))
+    try await harness.change(.permit(role: "web", Permission(.read, on: .all)))
+    for _ in 0..<2 {
+      _ = try await harness.identify(first)
+      try await harness.advance(hours: 6.5)
+    }
     await #expect(throws: ClientError.self) { try await harness.identify(first) }
     let second = try await token()
-    _ = try await harness.identify(second)
-    try await harness.change(.permit(role: "web", Permission(.read, on: .all)))
-    await #expect(throws: ClientError.self) { try await harness.identify(second) }
-    let third = try await token()
-    _ = try await harness.identify(third)
-    harness.clock.time += 13 * 3_600_000
-    await #expect(throws: ClientError.self) { try await harness.identify(third) }
-    let fourth = try await token()
     try await harness.change(.setPassword("ann", try await harness.record("secret")))
-    await #expect(throws: ClientError.self) { try await harness.identify(fourth) }
+    await #expect(throws: ClientError.self) { try await harness.identify(second) }
   }
 
   @Test("a tampered token is rejected", arguments: 0..<60)

@@ -86,11 +86,11 @@ struct RevocationTests {
     ) { completion(.success(Self.record)) }
 
     func isRoot(_ caller: Caller) -> Bool { port.store.auth.isRoot(caller) }
-    func hasUser(_ name: String) -> Bool { port.store.auth.entry(of: name) != nil }
+    func hasUser(_ name: String) -> Bool { port.store.auth.user(named: name) != nil }
     func claimedUser(in credential: Credential) -> String? { "ann" }
 
     func password(of user: String) -> (record: PasswordRecord, number: UInt64)? {
-      port.store.auth.entry(of: user).map { (Self.record, $0.number) }
+      port.store.auth.user(named: user).map { (Self.record, $0.passwordVersion) }
     }
   }
 

@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import Determinism
 import LoopEnvironment
 import NIOCore
 import NIOEmbedded
@@ -252,7 +253,10 @@ final class BackloggedTLS: ClientTLSProvider, ChannelInboundHandler {
     return self
   }
   func channelRead(context _: ChannelHandlerContext, data _: NIOAny) { onQueueChange(.clientHello) }
-  func callerName(on _: any Channel) -> String? { nil }
+  func certificate(on _: any Channel) -> Credential? { nil }
+  func issueCertificate(
+    to _: String, creation: UInt64, validity: TimeSpan, _: Completion<UserCertificate>
+  ) {}
   func redeemJoinToken(_: String, _: (Result<NodeEnrollment, ClientError>) -> Void) {}
   func updateCA(_: String, signature: String, _: (ClientError?) -> Void) {}
 }

@@ -68,7 +68,8 @@ extension AuthChange {
     switch self {
     case .enable, .disable: break
     case .addUser(let name, _), .setPassword(let name, _), .removeUser(let name),
-      .addRole(let name), .removeRole(let name), .forbid(let name, _):
+      .addRole(let name), .removeRole(let name), .forbid(let name, _),
+      .rotatePassword(let name, _, _), .renewToken(let name, _):
       try Self.check(name: name)
     case .grant(let role, let user), .revoke(let role, let user):
       try Self.check(name: role)

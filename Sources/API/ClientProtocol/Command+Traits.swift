@@ -61,6 +61,8 @@ extension Command.Operation {
     case .service: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "change addresses")
     case .raiseRevision:
       FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "raise the revision")
+    case .auth(let changes) where changes.contains(where: \.needsLevel7):
+      FeatureAndAuditTraits(level: .credentialLifecycle, auditAction: "change users")
     case .auth: FeatureAndAuditTraits(level: FeatureLevel(3), auditAction: "change users")
     case .quota: FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change a quota")
     }
@@ -103,6 +105,17 @@ extension Command.Operation {
   package var addsData: Bool {
     if case .lease(.grant) = self { return true }
     return hasAccess { if case .put = $0 { true } else { false } }
+  }
+}
+
+extension AuthChange {
+  fileprivate var needsLevel7: Bool {
+    switch self {
+    case .rotatePassword, .renewToken: true
+    case .enable, .disable, .addUser, .setPassword, .removeUser, .grant, .revoke, .addRole,
+      .removeRole, .permit, .forbid:
+      false
+    }
   }
 }
 

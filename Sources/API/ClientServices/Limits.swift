@@ -14,6 +14,12 @@ enum Limits {
   /// Maximum number of users whose tokens are revoked by one log entry. Equals the limit on auth
   /// changes per command.
   static let tokensRevokedAtOnce = 1000
+  /// The longest overlap of two passwords, in milliseconds: a common interval between rotations.
+  static let passwordOverlap: UInt64 = 90 * 86_400_000
+  /// How long a token's renewal may wait for a leader, and how often it is then tried. A client
+  /// that calls rarely might not cause another before the token expires.
+  static let tokenRenewalTimeout = TimeSpan.seconds(30)
+  static let tokenRenewalAttempts = 10
   /// Delay before retrying a call that failed because the cluster has no leader.
   static let retryDelay = TimeSpan.milliseconds(100)
   /// How many keys of a lock's queue an acquisition reads itself. With a longer queue, it finds its

@@ -180,6 +180,10 @@ package struct Limits: Hashable, Sendable {
   /// Maximum length of a new user's `roles`, including duplicates. With the user, they are the
   /// 1,000 changes that one command can hold.
   static let maxRolesOfNewUser = 999
+  /// How long a user's certificate is valid, in milliseconds. It ends with the CA's at the latest.
+  static let certificateValidity = (
+    default: UInt64(365 * 86_400_000), range: UInt64(1000)...3650 * 86_400_000
+  )
   /// Maximum length of a member's `host:port`, enough for a DNS name, brackets and a port. The
   /// length needs its own check, because a valid port can have any number of leading zeros, and the
   /// log decoder rejects addresses over 300 bytes.

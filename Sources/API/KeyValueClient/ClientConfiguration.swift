@@ -57,7 +57,7 @@ public struct ClientConfiguration: Sendable {
         + "cluster has no TLS")
   }
 
-  var effectiveCredentials: ClientCredentials? {
+  package var effectiveCredentials: ClientCredentials? {
     guard endpoints.allSatisfy(maySendSecrets) else { return nil }
     return credentials ?? (isExternalCluster ? nil : defaultCredentials?.current)
   }

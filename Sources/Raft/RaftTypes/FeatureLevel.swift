@@ -24,6 +24,8 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   package static let timeBasedFencingTokens = FeatureLevel(7)
   /// The first level at which a quota does not reject the restart lock.
   package static let restartLockBeyondQuotas = FeatureLevel(7)
+  /// The first level that stores renewed tokens, overlapping passwords and users' creation numbers.
+  package static let credentialLifecycle = FeatureLevel(7)
 
   @inlinable public static func < (a: FeatureLevel, b: FeatureLevel) -> Bool { a.number < b.number }
   public var description: String { "level \(number)" }

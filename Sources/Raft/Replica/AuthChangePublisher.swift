@@ -6,7 +6,7 @@ internal import RaftTypes
 /// Publishes changes to users and roles. Marks the node as isolated when it has had no leader for
 /// so long that its permissions may be stale.
 struct AuthChangePublisher: Sendable {
-  private var publishedHash: UInt64 = 0
+  private var published: (hash: UInt64, level: FeatureLevel) = (0, .first)
   private var leaderlessSince: Instant?
   private(set) var nextDeadline = Instant.distantFuture
 
@@ -15,8 +15,8 @@ struct AuthChangePublisher: Sendable {
 
   /// - Returns: Whether `ReplicaState.isIsolated` changed.
   mutating func reconcile(_ node: inout ReplicaState) -> Bool {
-    if publishedHash != node.store.authHash {
-      publishedHash = node.store.authHash
+    if published != (node.store.authTableHash, node.store.level) {
+      published = (node.store.authTableHash, node.store.level)
       node.effects.permissions = node.store.auth
     }
     let isLeaderless = node.store.requiresAuthentication && node.core.leader == nil

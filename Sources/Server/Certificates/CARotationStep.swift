@@ -83,6 +83,21 @@ extension CertificateDirectory {
       try CertificateKeyPair.text([ca.certificate]), to: caFile, isSecret: false)
   }
 
+  /// The CA for a user's certificate. During a rotation that is the next one, because the current
+  /// one's certificates stop working at its end.
+  package func caForUsers() throws(CertificateManagementError) -> CertificateAuthority {
+    guard let current = try ca() else {
+      throw CertificateManagementError("this node does not have the CA's key; use another node")
+    }
+    let trusted = try trusted()
+    if let next = try rotation()?.next, trusted.contains(next.certificate) { return next }
+    guard trusted.count == 1 else {
+      throw CertificateManagementError(
+        "a CA rotation is in progress; name the node where it was started with --endpoints")
+    }
+    return current
+  }
+
   /// A rotation that was begun on this machine and is not finished.
   package struct PendingCARotation {
     package let next: CertificateAuthority

@@ -70,6 +70,9 @@ package struct CertificateAuthority: Sendable {
         try certificate.extensions.subjectKeyIdentifier
         ?? SubjectKeyIdentifier(hash: certificate.publicKey)
       let names = hosts.compactMap(SubjectAltName.init).map(\.generalName)
+      // A user's name could be a host's, and some clients compare the common name with the host.
+      var usages: [ExtendedKeyUsage.Usage] = [.serverAuth, .clientAuth]
+      if case .user(_, .some) = identity { usages = [.clientAuth] }
       let signed = try Certificate(
         version: .v3, serialNumber: .init(), publicKey: .init(leafKey.publicKey),
         notValidBefore: start ?? Limits.validityStart, notValidAfter: expiry,
@@ -77,7 +80,7 @@ package struct CertificateAuthority: Sendable {
         extensions: try Certificate.Extensions {
           Critical(BasicConstraints.notCertificateAuthority)
           Critical(KeyUsage(digitalSignature: true))
-          try ExtendedKeyUsage([.serverAuth, .clientAuth])
+          try ExtendedKeyUsage(usages)
           AuthorityKeyIdentifier(keyIdentifier: identifier.keyIdentifier)
           if !names.isEmpty { SubjectAlternativeNames(names) }
         }, issuerPrivateKey: .init(key))

@@ -6,7 +6,8 @@ package enum CertificateIdentity: Hashable, Sendable {
   /// A cluster node. `since` is the log index of the membership that was current when the node
   /// joined. If a membership with a higher index does not list the node, the node has been removed.
   case node(UInt64, since: UInt64)
-  case user(String)
+  /// A user. With `creation`, it is not valid for a later user of the same name.
+  case user(String, creation: UInt64? = nil)
 
   private static let nodeOrganization = "quoin node"
   private static let userOrganization = "quoin user"
@@ -18,18 +19,21 @@ package enum CertificateIdentity: Hashable, Sendable {
     get throws {
       switch self {
       case .node(let number, let since):
-        DistinguishedName([
-          .init(.init(type: .RDNAttributeType.organizationName, utf8String: Self.nodeOrganization)),
-          .init(.init(type: .RDNAttributeType.commonName, utf8String: "node-\(number)")),
-          .init(try .init(type: Self.serialNumber, printableString: "\(since)")),
-        ])
-      case .user(let name):
-        DistinguishedName([
-          .init(.init(type: .RDNAttributeType.organizationName, utf8String: Self.userOrganization)),
-          .init(.init(type: .RDNAttributeType.commonName, utf8String: name)),
-        ])
+        try Self.subject(Self.nodeOrganization, "node-\(number)", since)
+      case .user(let name, let creation): try Self.subject(Self.userOrganization, name, creation)
       }
     }
+  }
+
+  private static func subject(_ organization: String, _ name: String, _ number: UInt64?) throws
+    -> DistinguishedName
+  {
+    var attributes: [RelativeDistinguishedName.Attribute] = [
+      .init(type: .RDNAttributeType.organizationName, utf8String: organization),
+      .init(type: .RDNAttributeType.commonName, utf8String: name),
+    ]
+    if let number { attributes.append(try .init(type: serialNumber, printableString: "\(number)")) }
+    return DistinguishedName(attributes.map { RelativeDistinguishedName($0) })
   }
 
   /// Extracts the identity from a DER certificate.
@@ -50,12 +54,13 @@ package enum CertificateIdentity: Hashable, Sendable {
       attributes.first { $0.type == type }.flatMap { String($0.value) }
     }
     guard let name = text(.RDNAttributeType.commonName), !name.isEmpty else { return nil }
-    guard text(.RDNAttributeType.organizationName) == Self.nodeOrganization else {
-      self = .user(name)
+    let organization = text(.RDNAttributeType.organizationName)
+    let serial = text(Self.serialNumber).flatMap { UInt64($0) }
+    guard organization == Self.nodeOrganization else {
+      self = .user(name, creation: organization == Self.userOrganization ? serial : nil)
       return
     }
-    guard name.hasPrefix("node-"), let number = UInt64(name.dropFirst(5)),
-      let since = text(Self.serialNumber).flatMap({ UInt64($0) })
+    guard name.hasPrefix("node-"), let number = UInt64(name.dropFirst(5)), let since = serial
     else { return nil }
     self = .node(number, since: since)
   }

@@ -1,8 +1,8 @@
 internal import BinaryCodec
 internal import JSONText
 
-/// A login token. It is valid until it expires or the user's password or permissions change. It is
-/// the base64 encoding of:
+/// A login token. It is valid until it expires or the user's password changes. It is the base64
+/// encoding of:
 ///
 ///     version u8 | user, length-prefixed | password version u64 | permissions version u64
 ///       | expiry u64 | signature
@@ -12,16 +12,18 @@ internal import JSONText
 struct BearerToken: Hashable, Sendable {
   let user: String
   let passwordVersion: UInt64
+  /// Only nodes of 0.4.0 compare it.
   let permissionsVersion: UInt64
   /// The token's expiry time, in milliseconds since the Unix epoch.
   let expiry: UInt64
+  /// Whether use postpones the expiry. Such a token has version 2 instead of 1.
+  let isRenewable: Bool
 
-  private static let version: UInt8 = 1
   private static let signatureBytes = 64
 
   private var message: [UInt8] {
     var writer = ByteWriter()
-    writer.write(Self.version)
+    writer.write(UInt8(isRenewable ? 2 : 1))
     writer.write(text: user)
     writer.write(passwordVersion)
     writer.write(permissionsVersion)
@@ -43,7 +45,7 @@ struct BearerToken: Hashable, Sendable {
     else { return nil }
     let message = bytes.dropLast(signatureBytes)
     var reader = ByteReader(message)
-    guard (try? reader.readUInt8()) == version,
+    guard let version = try? reader.readUInt8(), version == 1 || version == 2,
       let user = try? reader.readText(limit: Limits.token),
       let passwordVersion = try? reader.readUInt64(),
       let permissionsVersion = try? reader.readUInt64(), let expiry = try? reader.readUInt64(),
@@ -52,7 +54,7 @@ struct BearerToken: Hashable, Sendable {
     return (
       BearerToken(
         user: user, passwordVersion: passwordVersion, permissionsVersion: permissionsVersion,
-        expiry: expiry), Array(message),
+        expiry: expiry, isRenewable: version == 2), Array(message),
       Array(bytes.suffix(signatureBytes))
     )
   }

@@ -2,22 +2,23 @@ internal import BinaryCodec
 internal import ClientServices
 internal import Crypto
 internal import FoundationEssentials
-internal import KeyValueStore
 internal import Synchronization
 
 /// The verified passwords and the hashing threads that all of a node's `UserAuthenticator`s share.
 package final class CredentialCache: Sendable {
   struct Login: Sendable {
-    let entry: AuthTable.Entry
+    let passwordVersion: UInt64
+    let permissionsVersion: UInt64
     let token: AccessToken
     let cachedUntil: UInt64
   }
 
+  let lifetimes: TokenLifetimes
   let hashes = PasswordHashQueue()
   private let secret = SymmetricKey(size: .bits256)
   private let logins = Mutex<[Data: Login]>([:])
 
-  package init() {}
+  package init(_ lifetimes: TokenLifetimes = TokenLifetimes()) { self.lifetimes = lifetimes }
 
   /// Stops the hashing threads and fails the logins that wait for them. Call it before the event
   /// loops shut down. Later calls do nothing.

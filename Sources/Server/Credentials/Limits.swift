@@ -1,5 +1,4 @@
 internal import ClientProtocol
-internal import NIOCore
 
 enum Limits {
   /// The scrypt cost for new passwords, as log2(N). With N = 2^14, r = 8 and p = 5, one hash takes
@@ -18,9 +17,10 @@ enum Limits {
   /// The maximum number of verified credentials per cache, at about 300 bytes each. A password
   /// change invalidates that user's entries.
   static let cacheCapacity = 10_000
-  static let cacheLifetime = TimeAmount.minutes(5)
-  /// The lifetime of a login token: 12 hours, to cover a working day.
-  static let tokenMilliseconds: UInt64 = 12 * 3_600_000
+  static let cacheMilliseconds: UInt64 = 5 * 60_000
+  /// How long a thread waits for a token's renewal to be applied before it sends another, in
+  /// milliseconds.
+  static let renewalRetry: UInt64 = 5000
   /// The maximum lengths of a password and of a login token, in bytes.
   static let password = 1024
   static let token = 1024

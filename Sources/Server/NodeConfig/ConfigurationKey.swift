@@ -20,6 +20,8 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   case tlsKey = "tls.key"
   case tlsUsers = "tls.users"
   case tlsAsk = "tls.ask"
+  case authTokenLifetime = "auth.lifetime"
+  case authTokenIdle = "auth.idle"
   case vipAddress = "vip.address"
   case vipMode = "vip.mode"
   case vipInterface = "vip.interface"
@@ -50,6 +52,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   package static let inherited: [ConfigurationKey] = [
     .vipMode, .vipAddress, .vipPort, .profile, .readsLease, .historyKeep, .etcdRequest,
     .etcdProgress, .backupTo, .backupEvery, .backupKeep, .healthMoves, .listenUsers,
+    .authTokenLifetime, .authTokenIdle,
   ]
 
   package var section: String { String(rawValue.prefix { $0 != "." }) }
@@ -78,7 +81,7 @@ package enum ConfigurationKey: String, CaseIterable, Sendable {
   var isQuantity: Bool {
     [
       .nodePreferred, .historyKeep, .memoryLimit, .etcdRequest, .etcdProgress, .backupEvery,
-      .backupKeep,
+      .backupKeep, .authTokenLifetime, .authTokenIdle,
     ].contains(self)
   }
 

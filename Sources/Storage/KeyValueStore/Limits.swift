@@ -120,6 +120,9 @@ enum Limits {
   static let users = 10_000
   static let roles = 1000
   static let rolesPerUser = 100
+  /// The renewed tokens that are kept for one user, at 16 bytes each. Logins at one node within
+  /// five minutes share a token, so this is enough for a large fleet.
+  static let renewedTokens = 4096
   static let permissionsPerRole = 1000
   static let authNameBytes = 128
   /// The maximum events in one watch response: about 2 ms of copying.

@@ -130,6 +130,9 @@ public struct Store: Sendable {
     let before = contents.appliedTime
     contents.appliedTime = max(before, time)
     let elapsed = contents.appliedTime.milliseconds - before.milliseconds
+    if contents.auth.nextOverlapEnd <= contents.appliedTime.milliseconds {
+      contents.auth.endOverlaps(at: contents.appliedTime.milliseconds)
+    }
     if contents.level > .first {
       contents.idempotency.advanceClock(elapsed)
       let second = before.milliseconds / 1000
@@ -217,7 +220,8 @@ public struct Store: Sendable {
         contents.services.apply(
           operation, at: contents.appliedIndex, time: contents.appliedTime))
     case .auth(let changes):
-      return result(contents.auth.apply(changes, uniqueID: contents.uniqueID))
+      let time = contents.appliedTime.milliseconds
+      return result(contents.auth.apply(changes, uniqueID: contents.uniqueID, time: time))
     case .quota(let quota): return execute(quota)
     case .settle(let name, let sentAgo): return resolve(name, sentAgo: sentAgo, for: user)
     }

@@ -115,7 +115,7 @@ extension AccessProbe {
       .init("GET /v1/usage", for: []),
       .init("GET /v1/usage?prefix=vault/", for: [], reveals: PlantedData.vault),
       .init("GET /v1/usage?prefix=shared/", for: [.reader], reveals: PlantedData.shared),
-      .init("POST /v1/login", [:], for: nil),
+      .init("POST /v1/login", [:], for: nil), .init("POST /v1/auth/password", [:], for: nil),
       .init("POST /v1/cluster/join", ["secret": "wrong"], for: nil),
       .init("POST /v3/kv/range", ["key": "vault/known".base64], for: []),
     ]
@@ -145,7 +145,8 @@ extension AccessProbe {
       ("POST /v1/roles/reader/permit", ["prefix": "vault/", "access": "read"]),
       ("POST /v1/roles/app/forbid", ["prefix": "app/"]),
       ("POST /v1/auth/enable", [:]), ("POST /v1/auth/disable", nil),
-      ("POST /v1/auth/revoke-tokens", nil),
+      ("POST /v1/auth/revoke-tokens", nil), ("POST /v1/users/app/revoke-tokens", nil),
+      ("POST /v1/users/app/certificate", nil),
       ("PUT /v1/quotas?prefix=own/&keys=9", nil), ("DELETE /v1/quotas?prefix=own/", nil),
     ]
     for verb in ["promote", "demote", "drain", "undrain"] {

@@ -142,7 +142,7 @@ extension EndToEnd {
       "GET /v1/addresses", "GET /v1/moment", "GET /v1/auth", "GET /v1/users", "GET /v1/roles",
       "POST /v1/leases", "GET /v1/operations/{name}", "POST /v1/operations/{name}",
       "GET /openapi.json", "GET /v1/status/addresses", "GET /v1/status/checks",
-      "GET /v1/quotas", "GET /v1/usage/clients",
+      "GET /v1/quotas", "GET /v1/usage/clients", "POST /v1/auth/password",
     ]
   }
 }

@@ -42,7 +42,8 @@ struct AuthChangeSequenceTests {
         new.raise(to: .newest)
       }
       #expect(old.apply(.auth([change])) == new.apply(.auth([change])))
-      #expect(old.auth.entry(of: "u0") == new.auth.entry(of: "u0"))
+      let versions = [old, new].map { $0.auth.user(named: "u0").map($0.auth.permissionsVersion) }
+      #expect(versions[0] == versions[1])
       hashes &+= old.stateHash
       if step % 50 == 0 { (old, new) = (try old.restored(), try new.restored()) }
     }

@@ -34,7 +34,7 @@ struct AuthScalingTests {
       #expect(store.apply(.auth([change])).outcome == .authChanged)
       #expect(buffers(store.auth).subtracting(buffers(copy)).count <= 1)
       #expect(copy.work(of: [change]) <= Limits.authChangeWork + 1)
-      #expect(copy.stateHash != store.authHash)
+      #expect(copy.stateHash != store.authTableHash)
     }
   }
 

@@ -28,7 +28,7 @@ struct PermissionsTests {
   }
 
   static func number(of user: String, in store: Store) -> UInt64 {
-    store.auth.entry(of: user)?.number ?? 0
+    store.auth.user(named: user)?.passwordVersion ?? 0
   }
 
   static func outcome(

@@ -9,7 +9,7 @@ enum CommandKind: CaseIterable {
   case defineService, removeService, moveService, drainNode, revokeService, assignService
   case redefineService, confirmService, pinService, resumeService
   case enable, disable, addUser, setPassword, removeUser, grantRole, revokeRole
-  case addRole, removeRole, permit, forbid
+  case addRole, removeRole, permit, forbid, rotatePassword, renewToken
 
   static func all(in operation: Command.Operation) -> [CommandKind] {
     switch operation {
@@ -57,6 +57,8 @@ enum CommandKind: CaseIterable {
     case .removeRole: .removeRole
     case .permit: .permit
     case .forbid: .forbid
+    case .rotatePassword: .rotatePassword
+    case .renewToken: .renewToken
     }
   }
 }

@@ -153,6 +153,12 @@ struct MaxSizeCommandGenerator {
       return [.auth([.addUser(Self.name("\(random.next())"), password: Self.password)])]
     case .setPassword:
       return addUserAndRole + [.auth([.setPassword(user, pick([Self.password, nil]))])]
+    case .rotatePassword:
+      let rotation = AuthChange.rotatePassword(user, Self.password, overlap: pick([0, 1, .max]))
+      return addUserAndRole + [.auth([.setPassword(user, Self.password), rotation])]
+    case .renewToken:
+      let renewal = TokenRenewal(token: random.next(), expiry: .max, usedAt: .max)
+      return addUserAndRole + [.auth([.renewToken(user, renewal)])]
     case .removeUser: return addUserAndRole + [.auth([.removeUser(user)])]
     case .grantRole: return addUserAndRole + [grantRole]
     case .revokeRole: return addUserAndRole + [grantRole, .auth([.revoke(role: role, from: user)])]

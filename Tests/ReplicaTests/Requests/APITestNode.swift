@@ -91,11 +91,11 @@ final class APITestNode: AuditSink, Authenticator {
   }
 
   func isRoot(_ caller: Caller) -> Bool { replica.store.auth.isRoot(caller) }
-  func hasUser(_ name: String) -> Bool { replica.store.auth.entry(of: name) != nil }
+  func hasUser(_ name: String) -> Bool { replica.store.auth.user(named: name) != nil }
 
   func password(of user: String) -> (record: PasswordRecord, number: UInt64)? {
-    guard let entry = replica.store.auth.entry(of: user) else { return nil }
-    return entry.password.map { ($0, entry.number) }
+    guard let entry = replica.store.auth.user(named: user) else { return nil }
+    return entry.password.map { ($0, entry.passwordVersion) }
   }
 
   func claimedUser(in credential: Credential) -> String? {

@@ -14,7 +14,7 @@ struct TokenRevocationTests {
   }
 
   private func caller(_ name: String) -> Caller {
-    .user(name, password: cluster.store.auth.entry(of: name)?.number ?? 0)
+    .user(name, password: cluster.store.auth.user(named: name)?.passwordVersion ?? 0)
   }
 
   @Test("it keeps passwords, ends open watches, and takes more users than one command holds")
@@ -36,8 +36,10 @@ struct TokenRevocationTests {
     #expect(outcome.result != nil && outcome.error == nil)
     let after = cluster.store.auth
     for name in names + ["root"] {
-      let (old, new) = (try #require(before.entry(of: name)), try #require(after.entry(of: name)))
-      #expect(new.password == old.password && new.number != old.number)
+      let (old, new) = (
+        try #require(before.user(named: name)), try #require(after.user(named: name))
+      )
+      #expect(new.password == old.password && new.passwordVersion != old.passwordVersion)
     }
     #expect(watchError?.code == .unauthenticated)
   }

@@ -40,7 +40,8 @@ struct AuthReferenceModel {
         return .permissionNotGranted
       }
       roles[role]?.removeAll { $0.range == range }
-    case .disable, .setPassword, .removeUser, .removeRole: preconditionFailure("nobody asks that")
+    case .disable, .setPassword, .rotatePassword, .renewToken, .removeUser, .removeRole:
+      preconditionFailure("nobody asks that")
     }
     return nil
   }

@@ -131,9 +131,9 @@ private final class CertificateNameAuthenticator: Authenticator {
 
   func isRoot(_ caller: Caller) -> Bool { permissions?.isRoot(caller) ?? false }
 
-  func hasUser(_ name: String) -> Bool { permissions?.entry(of: name) != nil }
+  func hasUser(_ name: String) -> Bool { permissions?.user(named: name) != nil }
 
   func claimedUser(in credential: Credential) -> String? {
-    if case .certificate(let name) = credential { name } else { nil }
+    if case .certificate(let name, _) = credential { name } else { nil }
   }
 }

@@ -16,6 +16,11 @@ public enum AuthChange: Hashable, Sendable {
   /// Grants a permission, replacing any that the role has for exactly the same range.
   case permit(role: String, Permission)
   case forbid(role: String, KeyRange)
+  /// Sets a password, and keeps the current one valid for `overlap` milliseconds. Unlike
+  /// `setPassword`, a user may do this for their own account.
+  case rotatePassword(String, PasswordRecord?, overlap: UInt64)
+  /// Postpones the expiry of a user's token.
+  case renewToken(String, TokenRenewal)
 
   /// The name of the superuser role, and of the user that always has it.
   public static let root = "root"
@@ -27,6 +32,19 @@ public enum AuthChange: Hashable, Sendable {
     (1...Limits.userName).contains(text.utf8.count)
       && text.utf8.allSatisfy { 0x20...0x7e ~= $0 && $0 != UInt8(ascii: ":") }
       && text.utf8.first != 0x20 && text.utf8.last != 0x20
+  }
+}
+
+/// A node's record that a token is in use. Times are in milliseconds since the Unix epoch.
+public struct TokenRenewal: Hashable, Sendable {
+  /// The expiry that the token itself states, which identifies it among its user's tokens.
+  package let token: UInt64
+  package let expiry: UInt64
+  /// The time at the node that saw the token.
+  package let usedAt: UInt64
+
+  package init(token: UInt64, expiry: UInt64, usedAt: UInt64) {
+    (self.token, self.expiry, self.usedAt) = (token, expiry, usedAt)
   }
 }
 
@@ -64,6 +82,8 @@ extension AuthChange {
     static let removeRole: UInt8 = 9
     static let grantPermission: UInt8 = 10
     static let revokePermission: UInt8 = 11
+    static let rotatePassword: UInt8 = 12
+    static let renewToken: UInt8 = 13
   }
 
   func write(to writer: inout ByteWriter) {
@@ -92,6 +112,13 @@ extension AuthChange {
       writer.write(WireTag.revokePermission)
       writer.write(text: role)
       range.write(to: &writer)
+    case .rotatePassword(let user, let password, let overlap):
+      write(WireTag.rotatePassword, user, password, to: &writer)
+      writer.write(overlap)
+    case .renewToken(let user, let renewal):
+      writer.write(WireTag.renewToken)
+      writer.write(text: user)
+      for field in [renewal.token, renewal.expiry, renewal.usedAt] { writer.write(field) }
     }
   }
 
@@ -113,18 +140,15 @@ extension AuthChange {
     func text() throws(BinaryDecodingError) -> String {
       try reader.readText(limit: Limits.userName)
     }
+    func password() throws(BinaryDecodingError) -> PasswordRecord? {
+      try reader.readBool() ? try PasswordRecord(from: &reader) : nil
+    }
     let code = try reader.readUInt8()
     switch code {
     case WireTag.enable: self = .enable
     case WireTag.disable: self = .disable
-    case WireTag.addUser:
-      let user = try text()
-      self = .addUser(
-        user, password: try reader.readBool() ? try PasswordRecord(from: &reader) : nil)
-    case WireTag.setPassword:
-      let user = try text()
-      self = .setPassword(
-        user, try reader.readBool() ? try PasswordRecord(from: &reader) : nil)
+    case WireTag.addUser: self = .addUser(try text(), password: try password())
+    case WireTag.setPassword: self = .setPassword(try text(), try password())
     case WireTag.removeUser: self = .removeUser(try text())
     case WireTag.grant: self = .grant(role: try text(), to: try text())
     case WireTag.revoke: self = .revoke(role: try text(), from: try text())
@@ -136,6 +160,13 @@ extension AuthChange {
     case WireTag.revokePermission:
       let role = try text()
       self = .forbid(role: role, try KeyRange(from: &reader))
+    case WireTag.rotatePassword:
+      self = .rotatePassword(try text(), try password(), overlap: try reader.readUInt64())
+    case WireTag.renewToken:
+      self = try .renewToken(
+        text(),
+        TokenRenewal(
+          token: reader.readUInt64(), expiry: reader.readUInt64(), usedAt: reader.readUInt64()))
     default: throw .unknown("auth change", value: UInt64(code))
     }
   }

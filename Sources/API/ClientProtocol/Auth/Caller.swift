@@ -8,7 +8,8 @@ public indirect enum Caller: Hashable, Sendable {
   /// The cluster itself, for internal requests such as timer-driven proposals.
   case cluster
   /// - Parameter password: The version of the password that was used (`UserView.password`), so that
-  ///   changing the password revokes earlier logins. 0 for certificate authentication.
+  ///   changing the password revokes earlier logins. 0 for a certificate that has only a name,
+  ///   and the complement of the user's creation number for one from `kvctl user cert`.
   case user(String, password: UInt64)
 
   /// The user name, or nil for an internal request. Sessions and idempotency keys record it as

@@ -48,6 +48,7 @@ struct AuditedAction {
     if case .auth(let changes) = operation {
       action = changes.map(\.auditAction).joined(separator: ", ")
       for change in changes { collectPermission(of: change) }
+      if case .renewToken? = changes.first { isChange = false }
     }
     guard case .transaction(let transaction) = operation else {
       _ = operation.hasAccess { collect($0, includingReads: false) }
@@ -146,6 +147,9 @@ extension AuthChange {
     case .disable: "let everybody in"
     case .addUser(let user, _): "add the user \(user)"
     case .setPassword(let user, _): "change the password of \(user)"
+    case .rotatePassword(let user, _, let overlap):
+      "change the password of \(user)" + (overlap > 0 ? ", with an overlap of \(overlap) ms" : "")
+    case .renewToken(let user, _): "renew a token of \(user)"
     case .removeUser(let user): "remove the user \(user)"
     case .grant(let role, let user): "grant \(role) to \(user)"
     case .revoke(let role, let user): "revoke \(role) from \(user)"

@@ -1,5 +1,6 @@
 package import BinaryCodec
 package import ClientProtocol
+package import Determinism
 
 /// A client's proof of identity. Indirect to keep requests small, because most have no credential.
 package indirect enum Credential: Hashable, Sendable {
@@ -8,7 +9,8 @@ package indirect enum Credential: Hashable, Sendable {
   /// A token issued by a login.
   case token(Bytes)
   /// The name in a client certificate that TLS has verified.
-  case certificate(String)
+  /// - Parameter creation: The user's creation number, if the certificate is bound to one.
+  case certificate(String, creation: UInt64? = nil)
 }
 
 /// The result of a login.
@@ -16,10 +18,11 @@ package struct AccessToken: Hashable, Sendable {
   package let text: String
   /// The token's expiry time, in milliseconds since the Unix epoch.
   package let expiry: UInt64
+  /// A token that stays valid while it is in use, for etcd's API. Nil below feature level 7.
+  package var renewableText: String?
 
-  package init(text: String, expiry: UInt64) {
-    self.text = text
-    self.expiry = expiry
+  package init(text: String, expiry: UInt64, renewableText: String? = nil) {
+    (self.text, self.expiry, self.renewableText) = (text, expiry, renewableText)
   }
 }
 
@@ -49,6 +52,18 @@ package protocol Authenticator: AnyObject {
 
   func hasUser(_ name: String) -> Bool
 
+  /// Whether the credential of `Caller.user(name, password: version)` still works.
+  func accepts(_ name: String, version: UInt64) -> Bool
+
+  /// Whether `FeatureLevel.credentialLifecycle` is active.
+  var hasLifecycle: Bool { get }
+
+  /// The number that binds a certificate to this user, and not to a later one of the same name.
+  func creation(of user: String) -> UInt64?
+
+  /// How often an open stream must present a token to keep it valid. Nil if that has no effect.
+  var renewalInterval: TimeSpan? { get }
+
   /// Returns the user's password verifier and its version (`UserView.password`), or nil if there is
   /// none.
   func password(of user: String) -> (record: PasswordRecord, number: UInt64)?
@@ -57,7 +72,13 @@ package protocol Authenticator: AnyObject {
   func claimedUser(in credential: Credential) -> String?
 }
 
+// The defaults are for authenticators that know only names.
 extension Authenticator {
-  /// The default implementation, for authenticators that store no passwords.
   package func password(of user: String) -> (record: PasswordRecord, number: UInt64)? { nil }
+  package func accepts(_ name: String, version: UInt64) -> Bool {
+    hasUser(name) && (version == 0 || password(of: name)?.number == version)
+  }
+  package var hasLifecycle: Bool { false }
+  package func creation(of user: String) -> UInt64? { nil }
+  package var renewalInterval: TimeSpan? { nil }
 }

@@ -65,9 +65,7 @@ extension ClientRequestDispatcher {
   private func rejection(of caller: Caller?, as role: RequiredRole) -> StoreRejection? {
     guard let caller, let authenticator else { return .notSignedIn }
     guard case .user(let name, let password) = caller else { return nil }
-    guard authenticator.hasUser(name),
-      password == 0 || authenticator.password(of: name)?.number == password
-    else { return .signInAgain }
+    guard authenticator.accepts(name, version: password) else { return .signInAgain }
     return role == .user || authenticator.isRoot(caller) ? nil : .forbidden(.everything)
   }
 
@@ -118,6 +116,13 @@ extension ClientRequestDispatcher {
         self.verify(with: authenticator, attempts: attempts - 1, check, completion: completion)
       }
     }
+  }
+
+  /// Throws unless the cluster's feature level supports `feature`, which is named in the error.
+  package func requireLifecycle(for feature: String) throws(ClientError) {
+    guard let authenticator, !isReplayingLog else { throw .usersNotLoaded }
+    guard !authenticator.hasLifecycle else { return }
+    throw .badRequest("\(feature) needs feature level 7; run kvctl cluster upgrade")
   }
 
   /// Records `error` in the audit log, if it denies access.

@@ -14,11 +14,53 @@ extension RequestContext {
   }
 
   /// Changes a user's password, which invalidates the user's login tokens.
+  /// - Parameter overlap: How long the old password and its tokens still work, in milliseconds.
   package func setPassword(
-    of user: String, to password: Bytes, _ options: WriteOptions,
+    of user: String, to password: Bytes, overlap: UInt64 = 0, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
+    guard overlap == 0 else {
+      return rotatePassword(of: user, to: password, overlap, options, completion)
+    }
     writeAuthChanges(withPassword: password, options, completion) { [.setPassword(user, $0)] }
+  }
+
+  /// Changes the caller's password. It needs the old one, so that a stolen token is not enough.
+  package func changeOwnPassword(
+    from old: Bytes, to password: Bytes, overlap: UInt64, _ options: WriteOptions,
+    _ completion: @escaping Completion<CommandResult>
+  ) {
+    guard let user = caller?.name, let authenticator = services.authenticator else {
+      return completion(.failure(.badRequest("authentication is disabled, so there is no user")))
+    }
+    logIn(user, password: old) { login in
+      if case .failure(let error) = login {
+        return completion(.failure(error.isDenial ? .wrongOldPassword : error))
+      }
+      guard case .success(let token) = login else { return }
+      // Write as the caller that this password identifies: the store checks its version.
+      authenticator.identify(.token(Bytes(token.text.utf8)), isStillNeeded: { true }) { verified in
+        guard case .success(let caller) = verified,
+          caller == .user(user, password: authenticator.password(of: user)?.number ?? 0)
+        else { return completion(.failure(.wrongOldPassword)) }
+        self.child(as: caller).rotatePassword(of: user, to: password, overlap, options, completion)
+      }
+    }
+  }
+
+  private func rotatePassword(
+    of user: String, to password: Bytes, _ overlap: UInt64, _ options: WriteOptions,
+    _ completion: @escaping Completion<CommandResult>
+  ) {
+    do throws(ClientError) {
+      guard overlap <= Limits.passwordOverlap else { throw .badRequest("overlap is at most 90d") }
+      try services.requireLifecycle(for: overlap > 0 ? "an overlap" : "changing one's own password")
+    } catch {
+      return completion(.failure(error))
+    }
+    writeAuthChanges(withPassword: password, options, completion) {
+      [.rotatePassword(user, $0, overlap: overlap)]
+    }
   }
 
   /// Enables authentication.
@@ -72,4 +114,10 @@ extension RequestContext {
       }
     }
   }
+}
+
+extension ClientError {
+  fileprivate static let wrongOldPassword = ClientError(
+    .permissionDenied, "the old password is not this user's current one; nothing was changed",
+    outcome: .notApplied, retryable: false)
 }

@@ -1,18 +1,53 @@
 internal import BinaryCodec
 package import ClientProtocol
+internal import Determinism
+
+extension ClientRequestDispatcher {
+  /// Records in the log that a token is in use.
+  package func renewToken(of user: String, _ renewal: TokenRenewal, attempt: Int = 1) {
+    guard let request = try? encode(.auth([.renewToken(user, renewal)])) else { return }
+    let handler = ReplyHandler { [weak self] reply in
+      guard case .failed(let error) = reply.body, error.code != .stopping,
+        attempt < Limits.tokenRenewalAttempts
+      else { return }
+      _ = self?.environment.schedule(after: Limits.tokenRenewalTimeout) { [weak self] in
+        self?.renewToken(of: user, renewal, attempt: attempt + 1)
+      }
+    }
+    submit(
+      request, as: .cluster, timeout: Limits.tokenRenewalTimeout, minIndex: nil, to: handler, tag: 0
+    )
+  }
+}
 
 extension RequestContext {
+  /// Counts this long-lived call as use of its token. A client may only watch for days, and then
+  /// need the token for its next call.
+  package func keepRenewing(_ credential: Credential?) {
+    guard case .token? = credential, let credential, let authenticator = services.authenticator,
+      let interval = authenticator.renewalInterval
+    else { return }
+    schedule(after: interval) {
+      authenticator.identify(credential, isStillNeeded: { false }) { _ in }
+      self.keepRenewing(credential)
+    }
+  }
+
   /// Invalidates every login token, and ends every call that was authenticated by a token or a
   /// password. Passwords stay valid.
   ///
   /// Tokens are bound to a password version, so this rewrites each stored password hash to give it
   /// a new version. No extra role or new command type is needed, and every release already compares
   /// the version in its permission checks.
-  package func revokeTokens(_ completion: @escaping (Result<Void, ClientError>) -> Void) {
+  /// That also ends every overlap of an old password.
+  /// - Parameter user: Limits the revocation to one user.
+  package func revokeTokens(of user: String? = nil, _ completion: @escaping Completion<Void>) {
     submitStep(.examine(.usersAndRoles, .linearizable), completion) { reply throws(ClientError) in
       guard case .found(.auth(let view)) = reply else { throw .unexpectedReply }
       guard view.isWhole else { throw ClientError(.forbidden(.everything)) }
-      let names = view.users.filter { $0.password > 0 }.map(\.name)
+      let users = view.users.filter { user == nil || $0.name == user }
+      guard user == nil || !users.isEmpty else { throw ClientError(.auth(.noSuchUser)) }
+      let names = users.filter { $0.password > 0 }.map(\.name)
       // Revoke the caller's own tokens last. Otherwise the caller would lose access before the
       // remaining batches are written.
       let callerName = self.caller?.name

@@ -78,8 +78,9 @@ package final class RequestContext {
   }
 
   /// Creates a child context, which ends with this one at the latest.
-  package func child() -> RequestContext {
-    let child = detached()
+  /// - Parameter other: Replaces the caller.
+  package func child(as other: Caller? = nil) -> RequestContext {
+    let child = detached(as: other)
     child.deadline = deadline
     child.onEnd(onEnd(child.end))
     return child
@@ -87,8 +88,8 @@ package final class RequestContext {
 
   /// Creates an independent context for the same caller. It outlives this one, so that it can clean
   /// up after a canceled request.
-  func detached() -> RequestContext {
-    let context = RequestContext(services, caller: caller, timeout: timeout)
+  func detached(as other: Caller? = nil) -> RequestContext {
+    let context = RequestContext(services, caller: other ?? caller, timeout: timeout)
     (context.minIndex, context.watchAdmission) = (minIndex, watchAdmission)
     return context
   }

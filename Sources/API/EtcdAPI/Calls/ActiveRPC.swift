@@ -57,7 +57,7 @@ final class ActiveRPC: RPCResponseSink {
     ) { result in
       guard self.output != nil else { return }
       switch result {
-      case .success(let caller): self.begin(on: server, as: caller, timeout: timeout)
+      case .success(let caller): self.begin(on: server, as: caller, credential, timeout: timeout)
       case .failure(let error):
         self.end(GRPCStatus(denial: error, hasCredential: credential != nil))
       }
@@ -70,7 +70,9 @@ final class ActiveRPC: RPCResponseSink {
   /// Whether received messages are buffered instead of being processed immediately.
   var buffersInput: Bool { handler == nil || handler is UnaryCall }
 
-  private func begin(on server: EtcdServer, as caller: Caller?, timeout: TimeSpan?) {
+  private func begin(
+    on server: EtcdServer, as caller: Caller?, _ credential: Credential?, timeout: TimeSpan?
+  ) {
     account = client.identify(caller)
     account.countRequest()
     if method.access != .anonymous, client.leaveReserve?(account) == false {
@@ -87,6 +89,7 @@ final class ActiveRPC: RPCResponseSink {
       timeout: isLongLived ? Limits.timeout : min(timeout ?? Limits.timeout, Limits.maxTimeout))
     if let timeout, !isLongLived { context.limitDuration(to: timeout) }
     context.watchAdmission = account
+    if isLongLived { context.keepRenewing(credential) }
     self.context = context
     handler = method.makeHandler(
       EtcdCallContext(server: server, request: context, output: self), self)

@@ -16,8 +16,9 @@ enum AuthService {
       let client = context.output.client
       client.logIn(request.name, password: request.password, in: context.request) { result in
         completion(
-          result.map { token in context.response { $0.write(2, token.text) } }
-            .mapError { $0.code == .unauthenticated ? .wrongPassword : GRPCStatus($0) })
+          result.map { token in context.response { $0.write(2, token.renewableText ?? token.text) }
+          }
+          .mapError { $0.code == .unauthenticated ? .wrongPassword : GRPCStatus($0) })
       }
     }
   }

@@ -56,7 +56,7 @@ extension ClientConnection {
   }
 
   var missingCertificate: HTTPRejection? {
-    guard server.security?.requiresClientCertificate == true, callerName == nil else { return nil }
+    guard server.security?.requiresClientCertificate == true, certificate == nil else { return nil }
     let message =
       """
       this node requires a client certificate issued to a user (tls.ask); pass one with --cert \

@@ -66,9 +66,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   private(set) lazy var isAtLoopback = context?.channel.localAddress?.isLoopback ?? false
   /// The user name in the client's verified certificate, or nil without one. Available once the
   /// first request has arrived.
-  private(set) lazy var callerName: String? =
-    isEncrypted ? context.flatMap { server.security?.callerName(on: $0.channel) } : nil
-  var certificate: Credential? { callerName.map { .certificate($0) } }
+  private(set) lazy var certificate: Credential? =
+    isEncrypted ? context.flatMap { server.security?.certificate(on: $0.channel) } : nil
   /// Whether the newest request is being authenticated. Later requests wait until that finishes.
   var isAuthenticating = false
   /// The newest request, while it waits for earlier ones to finish. `body` is nil if it is unread.

@@ -1,12 +1,15 @@
 internal import BinaryCodec
 internal import ClientProtocol
 internal import ClientServices
+internal import Determinism
 internal import JSONText
 
 /// The parsed body of a user or role management request.
 struct AuthRequestBody {
   enum Field: String {
-    case name, user, password, role, roles, access, key, prefix, start, end, all
+    case name, user, password, role, roles, access, key, prefix, start, end, all, overlap
+    case oldPassword = "old_password"
+    case validFor = "valid_for"
   }
 
   private var values: [Field: Bytes] = [:]
@@ -51,6 +54,16 @@ struct AuthRequestBody {
       throw .badRequest("the body needs the field \(field.rawValue)")
     }
     return String(decoding: bytes, as: UTF8.self)
+  }
+
+  /// A duration in milliseconds, or nil if the field is absent.
+  func duration(_ field: Field) throws(ClientError) -> UInt64? {
+    guard let text = values[field] else { return nil }
+    let duration = DurationText(text)
+    guard duration.unit != nil, let length = duration.milliseconds(defaultUnit: .seconds) else {
+      throw .badRequest("\(field.rawValue) must be a duration with a unit, such as 1h or 30d")
+    }
+    return length
   }
 
   var hasEmptyPrefixOrStart: Bool { (values[.prefix] ?? values[.start])?.isEmpty == true }

@@ -2,12 +2,13 @@ internal import BinaryCodec
 internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
+internal import Determinism
 internal import JSONText
 
 /// Routes for authentication, users and roles.
 enum AuthRoutes {
   static let all =
-    users + roles + [
+    users + credentials + roles + [
       Route(
         .get, "/v1/auth", "returns whether authentication is `enabled`, and the current user"
       ) { request, _ throws(ClientError) in
@@ -42,15 +43,7 @@ enum AuthRoutes {
         .post, "/v1/auth/revoke-tokens",
         "invalidates all login tokens, and ends calls that were opened with a token or password",
         for: .root
-      ) { request, limits throws(ClientError) in
-        try request.serve(limits) { context, completion in
-          context.revokeTokens(completion)
-        } render: { (_: Void, response) in
-          response.json.beginObject()
-          response.json.member("done", true)
-          response.json.endObject()
-        }
-      },
+      ) { request, limits throws(ClientError) in try request.revokeTokens(of: nil, limits) },
       Route(
         .post, "/v1/login",
         #"`{"user":"ann","password":"…"}` returns a bearer `token`, valid until `end_ms`"#,
@@ -94,17 +87,6 @@ enum AuthRoutes {
       request, _ throws(ClientError) in
       .write(.auth([.removeUser(request.name)]), .permissionsChanged)
     },
-    Route(
-      .post, "/v1/users/{name}/password",
-      #"`{"password":"…"}` changes the password and invalidates the user's tokens"#,
-      for: .root
-    ) { request, limits throws(ClientError) in
-      let body = try AuthRequestBody(
-        request.body, allowing: [.password], like: #"{"password":"…"}"#)
-      return try request.serve(limits, as: .permissionsChanged) {
-        $0.setPassword(of: request.name, to: body[.password] ?? [], request.writeOptions, $1)
-      }
-    },
     Route(.post, "/v1/users/{name}/grant", #"`{"role":"web"}` grants the role"#) {
       request, _ throws(ClientError) in
       .write(.auth([try .grant(role: request.role(), to: request.name)]), .permissionsChanged)
@@ -112,6 +94,54 @@ enum AuthRoutes {
     Route(.post, "/v1/users/{name}/revoke", #"`{"role":"web"}` revokes the role"#) {
       request, _ throws(ClientError) in
       .write(.auth([try .revoke(role: request.role(), from: request.name)]), .permissionsChanged)
+    },
+  ]
+
+  private static let credentials = [
+    Route(
+      .post, "/v1/users/{name}/password",
+      """
+      `{"password":"…"}` changes the password and invalidates the user's tokens; with \
+      `"overlap":"1h"`, only after that time
+      """, for: .root
+    ) { request, limits throws(ClientError) in
+      let body = try AuthRequestBody(
+        request.body, allowing: [.password, .overlap], like: #"{"password":"…"}"#)
+      let (password, overlap) = (body[.password] ?? [], try body.duration(.overlap) ?? 0)
+      return try request.serve(limits, as: .permissionsChanged) {
+        $0.setPassword(of: request.name, to: password, overlap: overlap, request.writeOptions, $1)
+      }
+    },
+    Route(
+      .post, "/v1/auth/password",
+      #"`{"old_password":"…","password":"…"}` changes the caller's password; accepts `overlap`"#
+    ) { request, limits throws(ClientError) in
+      let body = try AuthRequestBody(
+        request.body, allowing: [.oldPassword, .password, .overlap],
+        like: #"{"old_password":"…","password":"…"}"#)
+      _ = try body.text(.oldPassword)
+      let (old, overlap) = (body[.oldPassword] ?? [], try body.duration(.overlap) ?? 0)
+      return try request.serve(limits, as: .permissionsChanged) {
+        $0.changeOwnPassword(
+          from: old, to: body[.password] ?? [], overlap: overlap, request.writeOptions, $1)
+      }
+    },
+    Route(
+      .post, "/v1/users/{name}/revoke-tokens",
+      "invalidates the user's tokens, ends their calls, and ends a password overlap", for: .root
+    ) { request, limits throws(ClientError) in try request.revokeTokens(of: request.name, limits) },
+    Route(
+      .post, "/v1/users/{name}/certificate",
+      #"returns a new client `certificate` and its `key`; `{"valid_for":"365d"}` is the default"#,
+      for: .root
+    ) { request, _ throws(ClientError) in
+      let body = try AuthRequestBody(
+        request.body, allowing: [.validFor], like: #"{"valid_for":"90d"}"#)
+      let validity = try body.duration(.validFor) ?? Limits.certificateValidity.default
+      guard Limits.certificateValidity.range.contains(validity) else {
+        throw .badRequest("valid_for must be from 1s to 3650d")
+      }
+      return .run { request.issueCertificate(for: .milliseconds(validity), on: $0) }
     },
   ]
 
@@ -158,6 +188,39 @@ extension Request {
   /// The user or role name in the path.
   fileprivate var name: String { String(decoding: key, as: UTF8.self) }
 
+  fileprivate func revokeTokens(of user: String?, _ limits: Limits) throws(ClientError)
+    -> Route.Action
+  {
+    try serve(limits) {
+      $0.revokeTokens(of: user, $1)
+    } render: { (_: Void, response) in
+      response.json.writeDone()
+    }
+  }
+
+  fileprivate func issueCertificate(for validity: TimeSpan, on server: HTTPServer)
+    -> CAKeyTransferResponder
+  {
+    let services = server.services
+    return CAKeyTransferResponder(for: self, on: server) { security, finish in
+      // Catch up first, or the certificate could be bound to a user that has been replaced.
+      services.synchronize { synchronized in
+        do throws(ClientError) {
+          _ = try synchronized.get()
+          try services.requireLifecycle(for: "a user's certificate")
+          guard let creation = services.authenticator?.creation(of: self.name) else {
+            throw ClientError(.auth(.noSuchUser))
+          }
+          security.issueCertificate(to: self.name, creation: creation, validity: validity) {
+            finish($0.map { issued in { $0.write(issued) } })
+          }
+        } catch {
+          finish(.failure(error))
+        }
+      }
+    }
+  }
+
   fileprivate func role() throws(ClientError) -> String {
     try AuthRequestBody(body, allowing: [.role], like: #"{"role":"web"}"#).text(.role)
   }
@@ -167,9 +230,7 @@ extension ReplyRenderer {
   fileprivate static let permissionsChanged = ReplyRenderer(.other) {
     reply, response throws(ClientError) in
     guard case .authChanged = try reply.result().outcome else { throw .unexpectedReply }
-    response.json.beginObject()
-    response.json.member("done", true)
-    response.json.endObject()
+    response.json.writeDone()
   }
 
   fileprivate static func permissions(
@@ -218,6 +279,14 @@ extension ReplyRenderer {
 }
 
 extension JSONWriter {
+  fileprivate mutating func write(_ issued: UserCertificate) {
+    beginObject()
+    member("certificate", issued.certificate)
+    member("key", issued.key)
+    member("end_ms", issued.expiry)
+    endObject()
+  }
+
   /// Writes a permission in the format that the `permit` route accepts.
   fileprivate mutating func write(_ permission: Permission) {
     let range = permission.range

@@ -91,7 +91,7 @@ extension JSONWriter {
     endObject()
   }
 
-  fileprivate mutating func writeDone() {
+  mutating func writeDone() {
     beginObject()
     member("done", true)
     endObject()

@@ -1,4 +1,6 @@
 package import ClientProtocol
+package import ClientServices
+package import Determinism
 package import NIOCore
 
 /// Provides TLS and certificate identities for client connections. Called on the server's event
@@ -16,8 +18,12 @@ package protocol ClientTLSProvider: AnyObject {
   func makeTLSHandler(
     named name: String, isPreferred: Bool, onQueueChange: @escaping (QueuedTLSInput?) -> Void
   ) -> any ChannelHandler
-  /// Returns the user name in the client's certificate, or nil if it presented none.
-  func callerName(on channel: any Channel) -> String?
+  /// Returns the user in the client's certificate, or nil if it presented none.
+  func certificate(on channel: any Channel) -> Credential?
+  /// Issues a key and a certificate to a user. `completion` is called once, on the event loop.
+  func issueCertificate(
+    to user: String, creation: UInt64, validity: TimeSpan,
+    _ completion: @escaping Completion<UserCertificate>)
   /// Consumes a single-use join token. `completion` is called once, asynchronously, on the event
   /// loop.
   func redeemJoinToken(

@@ -2,7 +2,7 @@ internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
 
-/// Responds to a request that sends the CA's private key to this node or fetches the key from it.
+/// Responds to a request that transfers the CA's private key, or uses it to issue another.
 /// Such a request requires TLS and is recorded in the audit log. The response waits for file I/O
 /// that runs off the event loop.
 final class CAKeyTransferResponder: StreamingResponseSource {
@@ -40,8 +40,9 @@ final class CAKeyTransferResponder: StreamingResponseSource {
     var (user, outcome): (String?, String) = (nil, "done")
     if case .user(let name, _)? = request.caller { user = name }
     if case .failure(let error) = result { outcome = error.code.rawValue }
+    let subject = request.key.isEmpty ? "" : " for " + String(decoding: request.key, as: UTF8.self)
     server.services.audit?.record(
-      AuditEvent(user: user, action: request.route.name, outcome: outcome))
+      AuditEvent(user: user, action: request.route.name + subject, outcome: outcome))
     switch result {
     case .failure(let error):
       connection.take()?.receive(.complete(.rejection(HTTPRejection(error))))

@@ -8,7 +8,7 @@ internal import NIOCore
 // `unknown`, and the caller should read the current state before retrying.
 extension KeyValueClient {
   /// Exchanges a password for a token, to use as `ClientCredentials.token`. The token expires after
-  /// twelve hours, or when the user's password or permissions change.
+  /// the nodes' `auth.lifetime`, twelve hours by default, or when the user's password changes.
   public func signIn(user: String, password: String) async throws(ClientError) -> String {
     try configuration.checkSecretsMayBeSent()
     return try await read(.login(user: user, password: password), JSONReplyParser.token).0
@@ -36,9 +36,11 @@ extension KeyValueClient {
     try await send(HTTPRequest(.post, "/v1/auth/disable"))
   }
 
-  /// Invalidates every login token, and ends the calls that were opened with a token or password.
-  package func revokeTokens() async throws(ClientError) {
-    try await send(HTTPRequest(.post, "/v1/auth/revoke-tokens"))
+  /// Invalidates the login tokens of `user`, or of all users. Ends the calls that were opened with
+  /// a token or password, and the overlap of an old password.
+  public func revokeTokens(ofUser user: String? = nil) async throws(ClientError) {
+    let path = user.map(Self.path(user:)) ?? "/v1/auth"
+    try await send(HTTPRequest(.post, path + "/revoke-tokens"))
   }
 
   /// Returns the authentication status together with the raw JSON response.

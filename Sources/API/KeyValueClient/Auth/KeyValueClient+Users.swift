@@ -33,10 +33,42 @@ extension KeyValueClient {
   }
 
   /// Changes a user's password, which invalidates the user's tokens.
-  public func setPassword(_ password: String, ofUser name: String) async throws(ClientError) {
+  /// - Parameter overlap: how long the old password and its tokens still work.
+  public func setPassword(
+    _ password: String, ofUser name: String, overlap: Duration? = nil
+  ) async throws(ClientError) {
+    try await send(password, to: Self.path(user: name), replacing: nil, overlap: overlap)
+  }
+
+  /// Changes the caller's own password, which needs no role.
+  public func changePassword(
+    from old: String, to password: String, overlap: Duration? = nil
+  ) async throws(ClientError) {
+    try await send(password, to: "/v1/auth", replacing: old, overlap: overlap)
+  }
+
+  private func send(
+    _ password: String, to path: String, replacing old: String?, overlap: Duration?
+  ) async throws(ClientError) {
     try configuration.checkSecretsMayBeSent()
     try await sendPassword(
-      HTTPRequest(post: Self.path(user: name) + "/password") { $0.member("password", password) })
+      HTTPRequest(post: path + "/password") { json in
+        json.member("password", password)
+        if let old { json.member("old_password", old) }
+        if let overlap { json.member("overlap", "\(overlap.milliseconds)ms") }
+      })
+  }
+
+  /// Issues a client certificate, which works until it expires or its user is removed. Needs TLS.
+  /// - Parameter validity: a year by default.
+  public func issueCertificate(
+    toUser name: String, validFor validity: Duration? = nil
+  ) async throws(ClientError) -> UserCertificate {
+    var request = HTTPRequest(post: Self.path(user: name) + "/certificate") { json in
+      if let validity { json.member("valid_for", "\(validity.milliseconds)ms") }
+    }
+    request.acceptsTimeoutParameter = false
+    return try await read(request, JSONReplyParser.certificate).0
   }
 
   /// Grants an existing role, and with it the role's permissions, to a user.
@@ -54,7 +86,7 @@ extension KeyValueClient {
     try await read(HTTPRequest(.get, "/v1/users"), JSONReplyParser.users)
   }
 
-  private static func path(user: String) -> String { URLBuilder("/v1/users", name: user).text }
+  static func path(user: String) -> String { URLBuilder("/v1/users", name: user).text }
 }
 
 /// A user of the cluster.

@@ -22,6 +22,22 @@ extension JSONReplyParser {
     return AuthenticationStatus(isEnabled: try required(isEnabled, "enabled"), user: user)
   }
 
+  static func certificate(_ scanner: inout JSONScanner) throws(JSONError) -> UserCertificate {
+    var (certificate, key, expiry) = (String?.none, String?.none, UInt64?.none)
+    try members(&scanner) { name, scanner throws(JSONError) in
+      switch name {
+      case "certificate": certificate = try scanner.readString()
+      case "key": key = try scanner.readString()
+      case "end_ms": expiry = try scanner.readUInt64()
+      default: return false
+      }
+      return true
+    }
+    return try UserCertificate(
+      certificate: required(certificate, "certificate"), key: required(key, "key"),
+      expiry: required(expiry, "end_ms"))
+  }
+
   static func users(_ scanner: inout JSONScanner) throws(JSONError) -> [UserAccount] {
     try member("users", &scanner) { scanner throws(JSONError) in try array(&scanner, of: user) }
   }

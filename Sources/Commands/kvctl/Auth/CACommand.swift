@@ -75,11 +75,7 @@ struct CACommand: AsyncParsableCommand {
           $0.member("pem", try ca.exportText)
         }
       }
-      guard FileKind.of(file) == .missing || force && FileKind.of(file) == .regular else {
-        throw CommandFailure(
-          "\(file) exists or is not a regular file; specify a new file, or pass --force",
-          status: .usage)
-      }
+      try FileKind.checkIsNew(file, isForced: force)
       try SecretFile.write(ca.exportText, to: file, isSecret: true)
       try output.print(["wrote \(file); it grants full control of the cluster"]) {
         $0.member("file", file)

@@ -17,7 +17,7 @@ struct LoginCommand: AsyncParsableCommand {
       give a user name too; a name by itself is read as a user name.
 
       The token is saved in ~/.config/quoin/login and used only for the same endpoints. It expires \
-      after 12 hours, or when the user's password or permissions change. kvctl logout deletes it.
+      after 12 hours by default, or when the user's password changes. kvctl logout deletes it.
 
       Examples:
         kvctl login 10.0.0.100 ann

@@ -7,7 +7,8 @@ struct UsersCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "user", abstract: "Manage users and their roles.",
     subcommands: [
-      List.self, Add.self, Remove.self, Password.self, Grant.self, Revoke.self,
+      List.self, Add.self, Remove.self, Password.self, Certificate.self, RevokeTokens.self,
+      Grant.self, Revoke.self,
     ], defaultSubcommand: List.self)
 
   struct List: AsyncParsableCommand {
@@ -89,26 +90,6 @@ struct UsersCommand: AsyncParsableCommand {
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).removeUser(name)
-    }
-  }
-
-  struct Password: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-      commandName: "passwd", abstract: "Change a user's password and invalidate their tokens.",
-      discussion: """
-        Examples:
-          kvctl user passwd ann
-        """)
-
-    @Argument(help: "User name.") var name: String
-    @Option(help: ArgumentHelp("Read the password from this file.", valueName: "path"))
-    var passwordFile: String?
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-      let client = try connection.client(dialer: Dialer())
-      try await client.setPassword(
-        CredentialResolver.newPassword(of: name, passwordFile), ofUser: name)
     }
   }
 

@@ -75,6 +75,17 @@ struct DurationArgument: ExpressibleByArgument, CustomStringConvertible, Sendabl
   }
 }
 
+/// A duration that needs a unit, because a bare number could as well be hours or days.
+struct LongDurationArgument: ExpressibleByArgument, Sendable {
+  let duration: Duration
+
+  init?(argument: String) {
+    guard DurationText(argument).unit != nil, let time = DurationArgument(argument: argument)
+    else { return nil }
+    duration = time.duration
+  }
+}
+
 /// A duration on the command line that may also be zero.
 struct WaitDurationArgument: ExpressibleByArgument, Sendable {
   let duration: Duration

@@ -1,5 +1,6 @@
 import Certificates
 import ClusterBootstrap
+import Credentials
 import Determinism
 import EtcdAPI
 package import HTTPAPI
@@ -39,6 +40,7 @@ package struct NodeConfiguration: Sendable {
   let memory: MemoryLimit?
   let ioThreads: Int
   let etcd: EtcdSettings
+  let tokenLifetimes: TokenLifetimes
   var backups: BackupSettings?
   var role = RestoredCopyMonitor.Role.original
   /// Why the node founds no cluster without a permit. Nil unless `kvctl setup` has installed it.
@@ -119,7 +121,7 @@ package struct NodeConfiguration: Sendable {
       return limit
     }
     ioThreads = try IOThreadCount.read(values)
-    etcd = try EtcdSettings(values)
+    (etcd, tokenLifetimes) = try (EtcdSettings(values), TokenLifetimes(values))
     backups = try BackupSettings.read(values)
     let level = values[.logLevel] ?? "info"
     guard let known = Logger.Level(rawValue: level) else {

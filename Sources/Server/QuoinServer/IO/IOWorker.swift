@@ -21,7 +21,7 @@ final class IOWorker {
     let owner: OwnerCheck?
     let http: HTTPServerGroup
     let etcd: EtcdServerGroup
-    let credentials = CredentialCache()
+    let credentials: CredentialCache
   }
 
   struct MemberResources: Sendable {
@@ -61,10 +61,7 @@ final class IOWorker {
       return
     }
     self.etcd = etcd
-    authenticator = UserAuthenticator(on: loop, cache: shared.credentials) {
-      UInt64(max(0, Date().timeIntervalSince1970) * 1000)
-    }
-    services.authenticator = authenticator
+    authenticator = UserAuthenticator(for: services, on: loop, cache: shared.credentials)
     services.audit = member.audit
     http.etcdGateway = etcd
     http.sharedSettings = shared.configuration.sharedSettings

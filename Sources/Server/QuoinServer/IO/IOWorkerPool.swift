@@ -36,7 +36,8 @@ final class IOWorkerPool {
     shared = IOWorker.Shared(
       configuration: configuration, source: NIOLoopBound(source, eventLoop: loop), member: member,
       owner: OwnerCheck(configuration), http: HTTPServerGroup(limits: limits, accounts: accounts),
-      etcd: EtcdServerGroup(accounts: accounts, memoryShare: plan.share))
+      etcd: EtcdServerGroup(accounts: accounts, memoryShare: plan.share),
+      credentials: CredentialCache(configuration.tokenLifetimes))
     listeners = ClientListeners(
       on: loop, acceptor: loops.acceptor, group: shared.http, names: configuration.names,
       warn: { log.warning("\($0)") })

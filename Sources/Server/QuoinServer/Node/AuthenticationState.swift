@@ -2,7 +2,6 @@ internal import ClientServices
 internal import Credentials
 internal import Determinism
 internal import DurableFiles
-internal import FoundationEssentials
 internal import Glibc
 internal import KeyValueStore
 internal import Logging
@@ -43,10 +42,7 @@ final class AuthenticationState {
     markerWritten = loop.makeSucceededVoidFuture()
     isUpToDate = !isMarked
     isEnabled = permissions.isEnabled
-    authenticator = UserAuthenticator(on: loop, cache: workers.credentials) {
-      UInt64(max(0, Date().timeIntervalSince1970) * 1000)
-    }
-    services.authenticator = authenticator
+    authenticator = UserAuthenticator(for: services, on: loop, cache: workers.credentials)
     publish(permissions)
   }
 

@@ -1,5 +1,7 @@
 import Certificates
 import ClientProtocol
+import ClientServices
+import Determinism
 import FoundationEssentials
 import HTTPAPI
 import NIOCore
@@ -45,12 +47,25 @@ final class ClientListenerTLS: ClientTLSProvider {
     return handler
   }
 
-  func callerName(on channel: any Channel) -> String? {
+  func certificate(on channel: any Channel) -> Credential? {
     // A node certificate grants no access on the client port.
-    guard case .user(let name)? = NodeCertificates.identity(on: channel)?.identity else {
-      return nil
-    }
-    return name
+    guard case .user(let name, let creation)? = NodeCertificates.identity(on: channel)?.identity
+    else { return nil }
+    return .certificate(name, creation: creation)
+  }
+
+  func issueCertificate(
+    to user: String, creation: UInt64, validity: TimeSpan,
+    _ completion: @escaping Completion<UserCertificate>
+  ) {
+    let (directory, now) = (options.directory, Date())
+    NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
+      let ca = try directory.caForUsers()
+      let seconds = TimeInterval(validity.milliseconds) / 1000
+      let pair = try ca.issue(to: .user(user, creation: creation), at: now, validity: seconds)
+      let expiry = UInt64(min(now + seconds, ca.expiry).timeIntervalSince1970) * 1000
+      return UserCertificate(certificate: try pair.chainText, key: pair.keyText, expiry: expiry)
+    }.assumeIsolated().whenComplete { completion($0.mapError { .badRequest("\($0)") }) }
   }
 
   func redeemJoinToken(

@@ -9,8 +9,8 @@ struct AuthRole: Sendable {
   private(set) var write = KeyRangeSet()
   /// Sum of the permissions' hashes.
   private(set) var permissionHash: UInt64 = 0
-  /// Changes with the role's permissions, which invalidates its users' tokens. Below feature level
-  /// 5, each user's own `authVersion` changes instead.
+  /// Changes with the role's permissions. Below feature level 5, each user's own `authVersion`
+  /// changes instead.
   var authVersion: UInt64 = 0
 
   /// - Precondition: the range is not empty.

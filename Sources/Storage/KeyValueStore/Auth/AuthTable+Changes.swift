@@ -6,15 +6,19 @@ extension AuthTable {
   /// Applies the changes atomically.
   /// - Parameter uniqueID: a number that has never been used before. It becomes the new
   ///   `passwordVersion` or `authVersion` of the affected users.
-  mutating func apply(_ requested: [AuthChange], uniqueID: UInt64) -> CommandResult.Outcome {
+  /// - Parameter time: the entry's log time, in milliseconds.
+  mutating func apply(_ requested: [AuthChange], uniqueID: UInt64, time: UInt64 = 0)
+    -> CommandResult.Outcome
+  {
     var next = self
     do throws(AuthChangeError) {
-      for change in requested { try next.apply(change, uniqueID) }
+      for change in requested { try next.apply(change, uniqueID, time) }
       try next.checkRoot(wasEnabled: isEnabled)
     } catch {
       return .refused(.auth(error))
     }
-    next.changes += 1
+    // A renewal is no change of users or roles.
+    if case .renewToken? = requested.first, requested.count == 1 {} else { next.changes += 1 }
     next.rehash()
     self = next
     return .authChanged
@@ -35,13 +39,18 @@ extension AuthTable {
       case .permit(let role, _), .forbid(let role, _):
         work += (roles[role]?.permissions.count ?? 0) / Limits.copiesPerItem
         if !isIncremental { work += members[role]?.count ?? 0 }
-      case .enable, .disable, .addUser, .setPassword, .removeUser, .grant, .revoke, .addRole: break
+      case .renewToken(let user, _): work += renewedTokens.count(of: user) / Limits.copiesPerItem
+      case .enable, .disable, .addUser, .setPassword, .rotatePassword, .removeUser, .grant, .revoke,
+        .addRole:
+        break
       }
     }
     return work
   }
 
-  private mutating func apply(_ change: AuthChange, _ uniqueID: UInt64) throws(AuthChangeError) {
+  private mutating func apply(
+    _ change: AuthChange, _ uniqueID: UInt64, _ time: UInt64
+  ) throws(AuthChangeError) {
     switch change {
     case .enable: isEnabled = true
     case .disable: isEnabled = false
@@ -49,18 +58,20 @@ extension AuthTable {
       guard AuthChange.isName(name) else { throw .badName }
       guard users[name] == nil else { throw .userExists }
       guard users.count < Limits.users else { throw .tooMany }
-      let user = User(
-        password: password.map(Self.copy), passwordVersion: password == nil ? 0 : uniqueID,
-        authVersion: uniqueID)
-      setUser(name, to: user)
-    case .setPassword(let name, let password):
-      try update(name, uniqueID) {
-        $0.password = password.map(Self.copy)
-        $0.passwordVersion = password == nil ? 0 : uniqueID
-      }
+      setUser(name, to: AuthUser(creation: hasLifecycle ? uniqueID : 0))
+      try setPassword(of: name, to: password, uniqueID, overlapUntil: nil)
+    case .setPassword(let name, let password), .rotatePassword(let name, let password, 0):
+      try setPassword(of: name, to: password, uniqueID, overlapUntil: nil)
+    case .rotatePassword(let name, let password, let overlap):
+      let end = time + min(overlap, .max - time)
+      try setPassword(of: name, to: password, uniqueID, overlapUntil: end)
+    case .renewToken(let name, let renewal):
+      guard users[name] != nil else { throw .noSuchUser }
+      renewedTokens.renew(renewal, user: name, logTime: time)
     case .removeUser(let name):
       guard users[name] != nil else { throw .noSuchUser }
       setUser(name, to: nil)
+      renewedTokens.remove(name)
     case .grant(let role, let name):
       guard users[name] != nil else { throw .noSuchUser }
       guard roles[role] != nil || role == AuthChange.root else { throw .noSuchRole }
@@ -105,12 +116,28 @@ extension AuthTable {
       guard var role = roles[name] else { throw .noSuchRole }
       guard role.remove(range) else { throw .permissionNotGranted }
       try replaceRole(name, with: role, uniqueID)
-    case .enable, .disable, .addUser, .setPassword, .removeUser, .grant, .revoke: break
+    case .enable, .disable, .addUser, .setPassword, .rotatePassword, .renewToken, .removeUser,
+      .grant, .revoke:
+      break
     }
   }
 
+  private mutating func setPassword(
+    of name: String, to password: PasswordRecord?, _ uniqueID: UInt64, overlapUntil end: UInt64?
+  ) throws(AuthChangeError) {
+    try update(name, uniqueID) { user in
+      user.overlap = nil
+      if let end, let old = user.password {
+        user.overlap = AuthUser.Overlap(password: old, version: user.passwordVersion, end: end)
+      }
+      user.password = password.map(Self.copy)
+      user.passwordVersion = password == nil ? 0 : uniqueID
+    }
+    if end == nil { renewedTokens.remove(name) }
+  }
+
   private mutating func update(
-    _ name: String, _ uniqueID: UInt64, _ change: (inout User) -> Void
+    _ name: String, _ uniqueID: UInt64, _ change: (inout AuthUser) -> Void
   ) throws(AuthChangeError) {
     guard var user = users[name] else { throw .noSuchUser }
     change(&user)
@@ -119,12 +146,12 @@ extension AuthTable {
   }
 
   private mutating func updateMembers(
-    of role: String, _ uniqueID: UInt64, _ change: (inout User) -> Void
+    of role: String, _ uniqueID: UInt64, _ change: (inout AuthUser) -> Void
   ) throws(AuthChangeError) {
     for name in members[role]?.map({ name, _ in name }) ?? [] { try update(name, uniqueID, change) }
   }
 
-  /// Stores a role whose permissions changed, and invalidates the tokens of its members.
+  /// Stores a role whose permissions changed.
   private mutating func replaceRole(
     _ name: String, with role: AuthRole, _ uniqueID: UInt64
   ) throws(AuthChangeError) {

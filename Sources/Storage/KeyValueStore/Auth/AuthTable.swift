@@ -5,32 +5,12 @@ internal import Determinism
 /// Users, roles and permissions, following etcd's model. Changed only through the log, so it is
 /// identical on all members at the same index.
 package struct AuthTable: Sendable {
-  struct User: Sendable {
-    var password: PasswordRecord?
-    /// Changes whenever the password is set. Zero if the user has no password.
-    var passwordVersion: UInt64 = 0
-    /// Changes whenever the user's password or roles change. Below feature level 5, it also
-    /// changes with the permissions of those roles.
-    var authVersion: UInt64 = 0
-    /// The user's role names, sorted.
-    var roles: [String] = []
-
-    func write(named name: String, to writer: inout ByteWriter) {
-      writer.write(text: name)
-      writer.write(optional: password) { $1.write(to: &$0) }
-      writer.write(passwordVersion)
-      writer.write(authVersion)
-      writer.write(UInt32(roles.count))
-      for role in roles { writer.write(text: role) }
-    }
-  }
-
   /// Whether authentication is required.
   package internal(set) var isEnabled = false
   /// A counter incremented by each auth command.
   package internal(set) var changes: UInt64 = 0
   // Other threads always hold copies of the table, so a change must copy only the chunks it edits.
-  private(set) var users = ChunkedMap<String, User>()
+  private(set) var users = ChunkedMap<String, AuthUser>()
   private(set) var roles = ChunkedMap<String, AuthRole>()
   /// The users of each role that has any. Derived from `users`.
   private(set) var members = ChunkedMap<String, ChunkedMap<String, Void>>()
@@ -38,13 +18,19 @@ package struct AuthTable: Sendable {
   private var itemHash: UInt64 = 0
   /// Whether `FeatureLevel.boundedWork` is active.
   var isIncremental = false { didSet { rehash() } }
-  /// A hash of the whole table. It is cached because it is read more often than the table changes.
-  package private(set) var stateHash: UInt64 = 0
+  /// Whether `FeatureLevel.credentialLifecycle` is active.
+  package internal(set) var hasLifecycle = false
+  var renewedTokens = RenewedTokens()
+  /// A log time before which no password overlap ends, in milliseconds. Derived from `users`.
+  private(set) var nextOverlapEnd = UInt64.max
+  /// A hash of the users and roles. It is cached because it is read more often than they change.
+  private(set) var permissionHash: UInt64 = 0
+  package var stateHash: UInt64 { permissionHash &+ renewedTokens.hash }
 
   init() { rehash() }
 
   mutating func rehash() {
-    stateHash = StateHash.of(seed: 12) { writer in
+    permissionHash = StateHash.of(seed: 12) { writer in
       guard isIncremental else { return forEachItem { $0(&writer) } }
       writer.write(isEnabled)
       writer.write(changes)
@@ -53,13 +39,14 @@ package struct AuthTable: Sendable {
   }
 
   /// Adds or replaces a user, or removes it if `user` is nil.
-  mutating func setUser(_ name: String, to user: User?) {
-    func hash(_ user: User?) -> UInt64 {
+  mutating func setUser(_ name: String, to user: AuthUser?) {
+    func hash(_ user: AuthUser?) -> UInt64 {
       user.map { user in StateHash.of(seed: 13) { user.write(named: name, to: &$0) } } ?? 0
     }
     let old = users[name]
     itemHash &+= hash(user) &- hash(old)
     users[name] = user
+    if let end = user?.overlap?.end { nextOverlapEnd = min(nextOverlapEnd, end) }
     let (before, after) = (old?.roles ?? [], user?.roles ?? [])
     guard before != after else { return }
     func has(_ sorted: [String], _ role: String) -> Bool {
@@ -89,22 +76,28 @@ package struct AuthTable: Sendable {
     roles[name] = role
   }
 
-  /// The data needed to authenticate `user`, or nil if there is no such user.
-  package func entry(of user: String) -> Entry? {
-    guard let user = users[user] else { return nil }
-    let changed = user.roles.reduce(user.authVersion) { max($0, roles[$1]?.authVersion ?? 0) }
-    return Entry(password: user.password, number: user.passwordVersion, changed: changed)
+  /// Drops the old passwords whose overlap has ended at this log time.
+  mutating func endOverlaps(at time: UInt64) {
+    nextOverlapEnd = .max
+    for (name, var user) in users.map({ ($0, $1) }) {
+      guard let end = user.overlap?.end else { continue }
+      if end <= time { user.overlap = nil }
+      setUser(name, to: user)
+    }
+    rehash()
   }
 
-  /// A user's stored credentials and their versions.
-  package struct Entry: Hashable, Sendable {
-    /// Nil if the user can authenticate only with a client certificate.
-    package let password: PasswordRecord?
-    /// The password version, which changes whenever the password is set. Zero if there is no
-    /// password.
-    package let number: UInt64
-    /// A version that changes with the user's password or permissions, invalidating older tokens.
-    package let changed: UInt64
+  package func user(named name: String) -> AuthUser? { users[name] }
+
+  /// A version that changes with the user's password or permissions. Nodes of 0.4.0 accept only
+  /// tokens that carry it.
+  package func permissionsVersion(of user: AuthUser) -> UInt64 {
+    user.roles.reduce(user.authVersion) { max($0, roles[$1]?.authVersion ?? 0) }
+  }
+
+  /// When a renewable token expires, given the expiry that it states.
+  package func expiry(ofToken stated: UInt64, user: String) -> UInt64 {
+    max(stated, renewedTokens.expiry(of: stated, user: user) ?? 0)
   }
 
   /// Whether the caller has unrestricted access. This is true for users with the root role, for the
@@ -158,9 +151,10 @@ extension AuthTable: ReplicatedMetadataTable {
     static let header: UInt8 = 0
     static let user: UInt8 = 1
     static let role: UInt8 = 2
+    static let renewedTokens: UInt8 = 3
   }
 
-  var itemCount: Int { 1 + users.count + roles.count }
+  var itemCount: Int { 1 + users.count + roles.count + renewedTokens.userCount }
 
   func forEachItem(_ body: ((inout ByteWriter) -> Void) -> Void) {
     body {
@@ -183,6 +177,7 @@ extension AuthTable: ReplicatedMetadataTable {
         if role.authVersion != 0 { $0.write(role.authVersion) }
       }
     }
+    renewedTokens.forEachItem(tag: SnapshotItemTag.renewedTokens, body)
   }
 
   /// Restores one item of the table from a snapshot. The caller must call `rehash` after the last
@@ -195,13 +190,7 @@ extension AuthTable: ReplicatedMetadataTable {
       changes = try reader.readUInt64()
     case SnapshotItemTag.user:
       let name = try reader.readText(limit: Limits.authNameBytes)
-      var user = User()
-      user.password = try reader.readBool() ? try PasswordRecord(from: &reader) : nil
-      user.passwordVersion = try reader.readUInt64()
-      user.authVersion = try reader.readUInt64()
-      for _ in 0..<(try reader.readCount(limit: Limits.rolesPerUser)) {
-        user.roles.append(try reader.readText(limit: Limits.authNameBytes))
-      }
+      let user = try AuthUser(from: &reader, hasLifecycle: hasLifecycle)
       guard users[name] == nil, users.count < Limits.users else {
         throw .inconsistent("duplicate user, or too many users")
       }
@@ -221,6 +210,8 @@ extension AuthTable: ReplicatedMetadataTable {
         throw .inconsistent("duplicate role, or too many roles")
       }
       setRole(name, to: role)
+    case SnapshotItemTag.renewedTokens where hasLifecycle:
+      try renewedTokens.restoreItem(from: &reader)
     default: throw .unknown("auth table item", value: UInt64(item))
     }
   }
@@ -231,6 +222,8 @@ extension Store {
   package var auth: AuthTable { contents.auth }
   /// Whether authentication is enabled.
   public var requiresAuthentication: Bool { contents.auth.isEnabled }
-  /// A hash of the auth table, for detecting changes.
-  public var authHash: UInt64 { contents.auth.stateHash }
+  /// A hash of the users and roles, for detecting changes.
+  public var authHash: UInt64 { contents.auth.permissionHash }
+  /// Like `authHash`, but it also changes when a token is renewed.
+  package var authTableHash: UInt64 { contents.auth.stateHash }
 }

@@ -13,7 +13,7 @@ struct Authorizer {
   private let reads: [KeyRangeSet]
   private let writes: [KeyRangeSet]
 
-  fileprivate init(_ state: StoreView, _ user: AuthTable.User) {
+  fileprivate init(_ state: StoreView, _ user: AuthUser) {
     self.state = state
     let roles = user.roles.compactMap { state.auth.roles[$0] }
     reads = roles.map(\.read)
@@ -50,7 +50,16 @@ struct Authorizer {
       missing = missingPermission(for: access)
       return missing != nil
     }
-    if let missing { throw .forbidden(missing) }
+    if let missing, !changesOwnPassword(command) { throw .forbidden(missing) }
+  }
+
+  /// Only the current password counts, so that a replaced one cannot take the account back.
+  private func changesOwnPassword(_ command: Command) -> Bool {
+    guard case .auth(let changes) = command.operation, changes.count == 1,
+      case .rotatePassword(let name, _, _) = changes[0],
+      let version = state.auth.users[name]?.passwordVersion
+    else { return false }
+    return version != 0 && command.caller == .user(name, password: version)
   }
 
   private func missingPermission(for access: Command.Operation.RequiredAccess) -> Privilege? {
@@ -105,9 +114,7 @@ extension StoreView {
     guard auth.isEnabled else { return nil }
     guard let caller else { throw .notSignedIn }
     guard case .user(let name, let password) = caller else { return nil }
-    guard let user = auth.users[name], password == 0 || password == user.passwordVersion else {
-      throw .signInAgain
-    }
+    guard let user = auth.users[name], user.accepts(version: password) else { throw .signInAgain }
     return user.roles.contains(AuthChange.root) ? nil : Authorizer(self, user)
   }
 

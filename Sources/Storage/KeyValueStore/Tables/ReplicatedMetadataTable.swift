@@ -55,6 +55,7 @@ extension StoreView {
     level = max(level, new)
     guard level >= .boundedWork else { return }
     auth.isIncremental = true
+    auth.hasLifecycle = level >= .credentialLifecycle
     services.isIncremental = true
     services.hasTimedTokens = level >= .timeBasedFencingTokens
     deletions.isIncremental = true

@@ -4,15 +4,16 @@ public import RaftTypes
 // Compacted history is freed in small batches, so that no entry stalls a replica.
 extension Store {
   /// When the leader should next propose a `Command.Operation.timePasses` entry, or nil if no
-  /// compacted history is waiting to be freed. History is freed as entries are applied, so an idle
-  /// cluster needs these extra entries.
+  /// compacted history waits to be freed and no old password to be dropped. Both happen as entries
+  /// are applied, so an idle cluster needs these extra entries.
   public var nextDue: LogTime? {
     let isDue =
       garbage.next(compacted: contents.compacted.number, at: level) != nil
       || contents.deletions.nextDue.map { mayDropDeletion(of: $0) } ?? false
       || deletionWithCompactedValues != nil
     let pause = Limits.collectionBatch / Limits.versionsFreedPerMillisecond
-    return isDue ? LogTime(milliseconds: contents.appliedTime.milliseconds + pause) : nil
+    let due = isDue ? contents.appliedTime.milliseconds + pause : contents.auth.nextOverlapEnd
+    return due == .max ? nil : LogTime(milliseconds: due)
   }
 
   /// Frees the memory of a batch of compacted key versions that no `StoreView` can read any more.
