@@ -17,6 +17,7 @@ swift_sources=(Package.swift Sources Tests Jepsen-style)
 shell_sources=(scripts/{address-trials,api-docs,apt-to-tsv,check,down,faultlab,fix,fuzz}
   scripts/{instructions,lab,manual,optimize,package,test,up} scripts/packaging/{preinst,postinst,prerm,postrm}
   Jepsen-style/live-matrix .ci/run)
+python_client_sources=(docs/examples/python Tests/PythonClient)
 
 say() { printf '==> %s\n' "$*"; }
 
@@ -164,6 +165,11 @@ lint() {
       ruff check --no-cache --quiet .
       mypy --cache-dir "$root/.build/mypy" --no-error-summary \
         {bench,demos,lib,packaging,trials}/*.py {bench,demos,lib,trials}/*/*.py
+      # The Python client promises its users complete types.
+      cd "$root"
+      ruff check --no-cache --quiet --config scripts/ruff.toml "${python_client_sources[@]}"
+      MYPYPATH=scripts/lib mypy --strict --cache-dir "$root/.build/mypy-strict" --no-error-summary \
+        "${python_client_sources[@]}"
     )
   else
     report_skip "checking the Python scripts: no ruff or no mypy on PATH"
