@@ -2,6 +2,7 @@
 
 import functools
 import itertools
+import json
 import logging
 import os
 import pickle
@@ -10,6 +11,7 @@ import subprocess
 import sys
 import threading
 import unittest
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -67,6 +69,53 @@ class ArgumentTests(unittest.TestCase):
             self.assertRegex(guide, rf"\| `{kind.__name__}` \|.*`{code}`")
             if code not in ("unreachable", "tls_failed"):
                 self.assertTrue(f"`{code}`" in reference, code)
+
+
+class ScriptedTests(unittest.TestCase):
+    """Responses that a local cluster gives only under a long load, or behind a proxy."""
+
+    _WRITTEN = 200, '{"revision":7}'
+    _BAD_GATEWAY = 502, "<html>Bad Gateway</html>"
+
+    @staticmethod
+    def error(status: int, code: str, retryable: bool, **fields: str) -> tuple[int, str]:
+        error = {"code": code, "message": "", "outcome": "not_applied", "retryable": retryable}
+        return status, json.dumps({"error": error | fields})
+
+    def put(self, *responses: tuple[int, str]) -> int:
+        """Leaves each attempt's idempotency key in `keys`."""
+        keys: list[str | None] = []
+        self.keys = keys
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_PUT(self) -> None:
+                status, body = responses[len(keys)]
+                keys.append(self.headers["Idempotency-Key"])
+                self.send_response_only(status)
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+        with HTTPServer(("127.0.0.1", 0), Handler) as server:
+            in_background(server.serve_forever)
+            try:
+                return quoin.Client(f"127.0.0.1:{server.server_port}").put("key", "")
+            finally:
+                server.shutdown()
+
+    def test_a_redirect_and_a_proxys_error_are_retried_with_the_same_key(self) -> None:
+        self.assertEqual(self.put((307, ""), self._BAD_GATEWAY, self._WRITTEN), 7)
+        self.assertEqual(len(set(self.keys)), 1)
+
+    def test_a_rejected_retry_leaves_the_first_attempt_unknown(self) -> None:
+        denied = self.error(403, "permission_denied", retryable=False)
+        self.assertRaises(quoin.OutcomeUnknown, self.put, self._BAD_GATEWAY, denied)
+
+    def test_a_key_without_room_is_dropped_only_if_that_is_safe(self) -> None:
+        full = self.error(429, "overloaded", retryable=True, cause="idempotency_key")
+        self.assertRaises(quoin.OutcomeUnknown, self.put, full, self._BAD_GATEWAY)
+        self.assertEqual(self.keys[1:], [None])
+        self.put(self._BAD_GATEWAY, full, self._WRITTEN)
+        self.assertEqual(len(set(self.keys)), 1)
 
 
 class QuickTests(ClusterTest):
@@ -188,7 +237,8 @@ class QuickTests(ClusterTest):
         self.assertEqual(client.add(self.key), 2)
 
     def test_a_forked_process_uses_its_own_connections(self) -> None:
-        client, relay = self.connect_through_relay()
+        client = self.client
+        client.get(self.key)
         if (child := os.fork()) == 0:
             try:
                 client.add(self.key)
@@ -197,21 +247,17 @@ class QuickTests(ClusterTest):
         os.waitpid(child, 0)
         # Had the child used the parent's connection, its TLS state would be out of step.
         self.assertEqual(client.request("POST", f"/v1/kv/{self.key}/add")["value"], 2)
-        self.assertTrue(relay.is_open)
 
     def test_a_watch_returns_existing_keys_and_then_changes(self) -> None:
         self.client.put(self.key, "old")
-        for watch in (
-            self.client.watch(self.prefix, existing=True),
-            self.client.watch(key=self.key, existing=True),
-        ):
-            with watch:
+        for prefix, key in (self.prefix, None), (None, self.key):
+            with self.client.watch(prefix, key=key, existing=True) as watch:
                 self.assertEqual(watch.revision, 0)
                 self.client.delete(self.key)
                 revision = self.client.put(self.key, "old")
                 events = [(event.text, event.deleted) for event in take(watch, 3)]
                 self.assertEqual(events, [("old", False), ("", True), ("old", False)])
-                self.assertGreaterEqual(watch.revision, revision - 2)
+                self.assertEqual(watch.revision, revision)
 
     def test_a_watch_that_breaks_within_a_revision_repeats_nothing(self) -> None:
         client, relay = self.connect_through_relay(*self.urls())

@@ -557,6 +557,9 @@ class _Transport:
         timeout = deadline.attempt
         if request.kind is _Kind.SINGLE_WRITE:
             timeout = max(timeout, deadline.remaining)
+        elif request.is_login:
+            # A busy node queues password checks, and a new attempt would start at the back.
+            timeout = max(timeout, deadline.remaining / 2)
         target, body = request.target(timeout), request.encoded_body()
         connection = None
         try:
