@@ -2,6 +2,7 @@
 
 import json
 import secrets
+import shutil
 import socket
 import struct
 import sys
@@ -144,6 +145,7 @@ class SeaweedFS(Application):
     _port = 8888
 
     def _configure(self) -> Command:
+        shutil.copy(str(self.cluster.ca_file), self.directory / "authority.pem")
         (self.directory / "filer.toml").write_text(
             f"""
             [etcd]
@@ -153,14 +155,18 @@ class SeaweedFS(Application):
             password = "{self.password}"
             key_prefix = "seaweedfs."
             timeout = "20s"
-            tls_ca_file = "{self.cluster.ca_file}"
+            tls_ca_file = "authority.pem"
             """
         )
+        # weed creates sockets with fixed names in /tmp, so its directory is mounted there. The
+        # program is opened first, because the mount may hide it.
+        script = """exec 3<"$(command -v weed)" && mount --bind "$0" /tmp && cd /tmp &&
+            TMPDIR=/tmp exec /proc/self/fd/3 "$@" """
         return [
-            "env", f"--chdir={self.directory}", "weed", "server", "-dir=.", f"-ip={LOOPBACK}",
+            "unshare", "--mount", "sh", "-c", script, self.directory,
+            "server", "-dir=.", f"-ip={LOOPBACK}",
             "-master.peers=none", "-master.telemetry=false", "-master.volumeSizeLimitMB=16",
             "-volume.max=100", "-volume.minFreeSpace=0", "-filer", f"-filer.port={self._port}",
-            "-filer.localSocket=filer.sock",
         ]  # fmt: skip
 
     def request(self, step: int) -> None:
