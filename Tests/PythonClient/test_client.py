@@ -261,12 +261,18 @@ class QuickTests(ClusterTest):
 
     def test_a_watch_that_breaks_within_a_revision_repeats_nothing(self) -> None:
         client, relay = self.connect_through_relay(*self.urls())
-        keys = [f"{self.prefix}{number:03}" for number in range(100)]
-        with client.watch(self.prefix) as watch:
-            relay.close_after = 2 << 20
-            self.client.txn(success=[{"put": {"key": key, "value": "x" * 30_000}} for key in keys])
+        # Their deletion is one revision of 8 MB, which a node sends in lines of 4 MiB.
+        keys = [f"{self.prefix}{number:04000}" for number in range(2000)]
+        for first in range(0, len(keys), 100):
+            puts = [{"put": {"key": key, "value": ""}} for key in keys[first : first + 100]]
+            self.client.txn(success=puts)
+        with client.watch(self.prefix, from_revision=self.client.put("app/other", "")) as watch:
+            relay.close_after = 6 << 20
+            self.client.delete_prefix(self.prefix)
             self.client.put(self.key, "last")
-            self.assertEqual([event.key for event in take(watch, 101)], [*keys, self.key])
+            events = itertools.takewhile(lambda event: event.deleted, watch)
+            deleted = in_background(lambda: [event.key for event in events]).result(PATIENCE)
+            self.assertTrue(deleted == keys, f"{len(deleted)} events")
         self.assertFalse(relay.is_open)
 
     def test_a_watch_reports_a_gap(self) -> None:
