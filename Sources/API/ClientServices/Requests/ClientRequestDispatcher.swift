@@ -28,7 +28,7 @@ package final class ClientRequestDispatcher {
   /// Credential checks that wait for a password hash.
   package internal(set) var pendingVerifications = 0
   /// Whether a credential has been ignored, because authentication seemed to be disabled.
-  var hasIgnoredCredential = false
+  package var hasIgnoredCredential = false
   var sessionRenewals = SessionRenewalTracker()
   var lockQueues = OrderedRegistry<LockQueueMonitor.ID, LockQueueMonitor>()
   var renewalGroups = OrderedRegistry<LeaseRenewalGroup.ID, LeaseRenewalGroup>()

@@ -119,6 +119,7 @@ extension ClientConnection {
     // node replays its log, `Request.denial(on:)` requires the root user's certificate for
     // root-only routes.
     if request.route.access == .root { request.credential = certificate }
+    if certificate != nil { server.services.hasIgnoredCredential = true }
     return nil
   }
 

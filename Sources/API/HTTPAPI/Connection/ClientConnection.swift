@@ -66,7 +66,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   private(set) lazy var isAtLoopback = context?.channel.localAddress?.isLoopback ?? false
   /// The user name in the client's verified certificate, or nil without one. Available once the
   /// first request has arrived.
-  private(set) lazy var certificate: Credential? =
+  lazy var certificate: Credential? =
     isEncrypted ? context.flatMap { server.security?.certificate(on: $0.channel) } : nil
   /// Whether the newest request is being authenticated. Later requests wait until that finishes.
   var isAuthenticating = false
