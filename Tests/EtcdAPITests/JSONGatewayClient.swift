@@ -73,10 +73,11 @@ struct JSONGatewayClient {
     return "?"
   }
 
-  /// Strips the cluster ID, member ID and term, which every response has.
+  /// Strips the cluster ID, member ID, term and leader, which every response has.
   private static func normalized(_ bytes: Bytes) -> String {
     String(decoding: bytes, as: UTF8.self)
       .replacing(#""cluster_id":"7","member_id":"1","#, with: "")
+      .replacing(#","leader_id":"1""#, with: "")
       .replacing(#","raft_term":"2""#, with: "").replacing("\n", with: "")
   }
 }

@@ -16,6 +16,9 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
   /// Runs before each request, so that a test can simulate concurrent clients.
   var beforeRequest: (ClientRequest) -> Void = { _ in }
 
+  /// If set, supplies all replies.
+  var scriptedReply: ((ClientRequest) -> ClientReply.Body)?
+
   init(level: FeatureLevel = .newest) {
     _ = store.apply(
       Entry(
@@ -93,7 +96,7 @@ final class SingleNodePort: ClientCallPort, EtcdNodeDelegate {
 
   func submit(_ call: ClientCall, from receiver: any ClientReplyReceiver, tag: UInt64) {
     beforeRequest(call.request)
-    let body = perform(call.request, as: call.caller)
+    let body = scriptedReply?(call.request) ?? perform(call.request, as: call.caller)
     receiver.deliver(ClientReply(header: header, body: body), tag: tag)
     for watch in watches { watch.poll() }
   }

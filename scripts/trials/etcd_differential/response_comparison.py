@@ -7,7 +7,7 @@ from typing import Any
 from json_gateway import Message
 from known_differences import without_tie_order
 
-IDENTITY = ("cluster_id", "member_id", "raft_term")
+IDENTITY = ("cluster_id", "member_id", "raft_term", "leader_id")
 
 
 def normalize(path: str, request: Message, response: Message) -> Message:

@@ -144,7 +144,8 @@ final class ActiveRPC: RPCResponseSink {
 
   private func close(_ code: GRPCStatus.Code) {
     if output != nil {
-      let duration = method.isUnary ? NIODeadline.now() - startTime : nil
+      // The wait for a lock or an election depends on other clients, and is not latency.
+      let duration = method.isUnary && !isLongLived ? NIODeadline.now() - startTime : nil
       server.statistics[methodIndex].finish(code, after: duration)
       if isCounted { account.add(-1, to: .requests) }
       if isCounted, let duration { client.recordDuration(duration, of: method.path, for: account) }

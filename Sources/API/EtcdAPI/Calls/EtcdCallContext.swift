@@ -151,7 +151,8 @@ struct EtcdCallContext {
   var header: EtcdResponseHeader {
     let local = node.header
     return EtcdResponseHeader(
-      cluster: server.cluster, member: local.node, revision: local.revision, term: local.term)
+      cluster: server.cluster, member: local.node, revision: local.revision, term: local.term,
+      leader: node.leader)
   }
 
   /// Encodes a response that consists of this node's header followed by the fields written by

@@ -5,6 +5,7 @@ extension ProtobufMessageSchema {
     .init(1, "ID", .uint64), .init(2, "name", .string), .repeated(3, "peerURLs", .string),
     .repeated(4, "clientURLs", .string), .init(5, "isLearner", .bool),
   ])
+  static let memberListRequest = ProtobufMessageSchema([.init(1, "linearizable", .bool)])
   static let memberAddRequest = ProtobufMessageSchema([
     .repeated(1, "peerURLs", .string), .init(2, "isLearner", .bool),
   ])

@@ -3,7 +3,7 @@ extension ProtobufMessageSchema {
 
   static let header = ProtobufMessageSchema([
     .init(1, "cluster_id", .uint64), .init(2, "member_id", .uint64),
-    .init(3, "revision", .int64), .init(4, "raft_term", .uint64),
+    .init(3, "revision", .int64), .init(4, "raft_term", .uint64), .init(5, "leader_id", .uint64),
   ])
 
   /// Returns the schema of a response: the common header, followed by `fields`.

@@ -14,13 +14,25 @@ enum ClusterService {
   static func list(
     _ context: EtcdCallContext, _ message: Bytes, _ completion: @escaping UnaryCall.ResponseHandler
   ) throws(GRPCStatus) {
+    func respond(_ view: MembershipView) {
+      context.fetch(context.node.fetchSummary) { summary in
+        completion(.success(response(view.membership.members.values, of: view, summary, context)))
+      }
+    }
+    // Field 1 is `linearizable`. Clients before etcd 3.5 omit it, and need no quorum.
+    guard try IntegerPairRequest(message).field1 == 0 else {
+      // A leader reports its membership even if it has been deposed, so confirm a quorum first.
+      return context.request.services.synchronize(timeout: context.request.timeout) { result in
+        guard !context.request.isEnded else { return }
+        if case .failure(let error) = result { return completion(.failure(GRPCStatus(error))) }
+        readMembership(context, completion, respond)
+      }
+    }
     context.submit(.membership) { reply in
       guard case .membership(let view) = reply.body else {
         return completion(.failure(reply.body.status))
       }
-      context.fetch(context.node.fetchSummary) { summary in
-        completion(.success(response(view.membership.members.values, of: view, summary, context)))
-      }
+      respond(view)
     }
   }
 

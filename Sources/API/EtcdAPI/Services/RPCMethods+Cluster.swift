@@ -3,8 +3,8 @@ internal import ClientServices
 extension RPCMethods {
   static let cluster = [
     RPCMethod(
-      "/etcdserverpb.Cluster/MemberList", at: "/cluster/member/list", response: .membersResponse,
-      unary: ClusterService.list),
+      "/etcdserverpb.Cluster/MemberList", at: "/cluster/member/list", request: .memberListRequest,
+      response: .membersResponse, unary: ClusterService.list),
     RPCMethod(
       "/etcdserverpb.Cluster/MemberAdd", at: "/cluster/member/add", request: .memberAddRequest,
       for: .root, unary: ClusterService.add),

@@ -9,6 +9,8 @@ struct EtcdResponseHeader {
   /// Nil is encoded as 0, which etcd sends in some responses.
   var revision: Revision?
   var term: Term
+  /// The leader that this node knows as it responds. A hint for routing, which etcd added in 3.8.
+  var leader: NodeID?
 }
 
 extension ProtobufWriter {
@@ -18,6 +20,7 @@ extension ProtobufWriter {
       $0.write(2, header.member.number)
       $0.write(3, header.revision?.number ?? 0)
       $0.write(4, header.term.number)
+      $0.write(5, header.leader?.number ?? 0)
     }
   }
 
