@@ -11,7 +11,7 @@ import Testing
 @testable import HTTPAPI
 
 /// Accepts any token as the name of a user.
-private final class NamedTokens: Authenticator {
+final class NamedTokens: Authenticator {
   let generation: UInt64 = 0
 
   func identify(

@@ -8,6 +8,8 @@ struct HTTPRejection: Error {
   /// The value of the `Allow` header in a 405 response.
   let allow: String?
   var location: String?
+  /// If set, the document also has the fields that clients of etcd's version 2 API show.
+  private(set) var etcdVersion2Code: UInt64?
 
   init(_ error: ClientError, status: Int? = nil, allow: String? = nil) {
     self.error = error
@@ -21,6 +23,15 @@ extension HTTPRejection {
     .overloaded("too many snapshot downloads on this node; retry later"))
   static let tooManyResponseBytes = HTTPRejection(
     .overloaded("too many response bytes are buffered on this node; try again later"))
+
+  /// The status is 400, because version 2 clients take 404 for a missing key, and hide the message
+  /// of a 5xx. Code 209, "invalid field", is one that they do not retry.
+  static var etcdVersion2: HTTPRejection {
+    var rejection = HTTPRejection(
+      .badRequest("Quoin does not serve etcd's version 2 API; set the client to use version 3"))
+    rejection.etcdVersion2Code = 209
+    return rejection
+  }
 
   static func headTooLarge(_ limits: Limits) -> HTTPRejection {
     HTTPRejection(

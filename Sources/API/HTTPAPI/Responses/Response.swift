@@ -42,6 +42,11 @@ struct Response {
     head.location = rejection.location
     json.beginObject()
     json.write(rejection.error)
+    if let code = rejection.etcdVersion2Code {
+      json.member("errorCode", code)
+      json.member("message", rejection.error.message)
+      json.member("cause", "the path starts with /v2")
+    }
     extra(&json)
     json.endObject()
   }

@@ -48,6 +48,9 @@ enum Routes {
       }
     }
     guard let allow = allowedMethods(at: path) else {
+      if path.split(separator: UInt8(ascii: "/")).first?.elementsEqual("v2".utf8) == true {
+        throw .etcdVersion2
+      }
       throw HTTPRejection(.noSuchRoute(suggestedPath(for: path)))
     }
     throw HTTPRejection(.noSuchMethod(method.name, allow), allow: allow)
