@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientConnections
 import ClientProtocol
 import ClientServices
 import KeyValueStore
@@ -58,7 +59,7 @@ struct BackpressureTests {
     let response = try #require(try grpc.receive()[id])
     #expect(response.grpcStatus == "0")
     #expect(try fields(response.messages.joined()).numbers.count { $0 == 2 } == 300)
-    #expect(grpc.server.responseBudget.used == 0 && grpc.server.callBudget.used == 0)
+    #expect(grpc.server.group.responses.used == 0 && grpc.server.callBudget.used == 0)
   }
 
   @Test("unread ranges use bounded memory and do not block small calls", .optimized)
@@ -75,7 +76,7 @@ struct BackpressureTests {
     }
     grpc.growWindow(1 << 30, on: lists[199])
     #expect(try grpc.receive()[lists[199]]?.grpcStatus == "0")
-    #expect(grpc.server.responseBudget.used == 0 && grpc.server.services.openContexts == 0)
+    #expect(grpc.server.group.responses.used == 0 && grpc.server.services.openContexts == 0)
   }
 
   @Test("a range that is not read for a minute is reset")
@@ -87,7 +88,7 @@ struct BackpressureTests {
       grpc.advance(seconds: 10)
     }
     _ = try grpc.receive()
-    #expect(grpc.resets == [id] && grpc.server.responseBudget.used == 0)
+    #expect(grpc.resets == [id] && grpc.server.group.responses.used == 0)
   }
 
   @Test("a small unread response does not use the budget for large responses")
@@ -95,7 +96,7 @@ struct BackpressureTests {
     grpc.write(.settings(.settings([HTTP2Setting(parameter: .initialWindowSize, value: 0)])))
     _ = try grpc.receive()
     #expect(try grpc.call("/etcdserverpb.Lease/LeaseLeases", []).grpcStatus == nil)
-    #expect(grpc.server.unsentBytes > 0 && grpc.server.responseBudget.used == 0)
+    #expect(grpc.server.unsentBytes > 0 && grpc.server.group.responses.used == 0)
   }
 
   @Test("a sort by value runs off the event loop, even for few keys")
@@ -197,15 +198,15 @@ struct BackpressureTests {
   func unreadEvents() throws {
     let id = watch(40)
     _ = try grpc.receive()
-    #expect((1...Limits.streamEventBytes).contains(grpc.server.eventBudget.used))
+    #expect((1...Limits.streamEventBytes).contains(grpc.server.group.events.used))
     grpc.growWindow(1 << 30, on: id)
     #expect(try events(on: id) == 40 * 300)
-    #expect(grpc.server.eventBudget.used == 0)
+    #expect(grpc.server.group.events.used == 0)
   }
 
   @Test("a watch stream that nobody reads is reset only when another needs its memory", .optimized)
   func stalledEvents() throws {
-    grpc.server.eventBudget = WeightedSemaphore(capacity: 4 << 20)
+    grpc.server.group.events.resize(to: 4 << 20)
     let stalled = watch(1)
     func wait() throws {
       for _ in 0..<4 {
@@ -219,7 +220,24 @@ struct BackpressureTests {
     #expect(try events(on: reading) == 0 && grpc.resets.isEmpty)
     grpc.advance(seconds: 10)
     #expect(try events(on: reading) == 300 && grpc.resets == [stalled])
-    #expect(grpc.server.eventBudget.used == 0)
+    #expect(grpc.server.group.events.used == 0)
+  }
+
+  @Test("another user's unread events and ranges delay no watch and no range")
+  func otherUser() throws {
+    let (group, loop) = (grpc.server.group, grpc.server.loop)
+    group.resize(memoryShare: 0)
+    let unread = [group.events, group.responses].flatMap { budget in
+      (0..<50).map { _ in ResponseMemory(budget, group.accounts[.user("noisy")]) }
+    }
+    for memory in unread { memory.reserve(Limits.eventPageBytes, on: loop) {} }
+    defer { for memory in unread { memory.release() } }
+    let watches = watch(3)
+    grpc.growWindow(1 << 30, on: watches)
+    #expect(try events(on: watches) == 3 * 300)
+    let lists = (0..<2).map { _ in startCall(listRequest) }
+    for id in lists { grpc.growWindow(1 << 30, on: id) }
+    #expect(try grpc.receive().values.map(\.grpcStatus) == ["0", "0"] && grpc.resets.isEmpty)
   }
 
   @Test("work starts in order, and what exceeds the capacity runs alone")

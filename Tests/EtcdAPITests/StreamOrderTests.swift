@@ -1,4 +1,5 @@
 import BinaryCodec
+import ClientConnections
 import ClientProtocol
 import ClientServices
 import Determinism
@@ -68,7 +69,7 @@ final class StreamOrderTests {
     let services = ClientRequestDispatcher(
       port: port, environment: EventLoopTimeAndRandomSource(loop))
     server = EtcdServer(on: loop, port: port.node, services: services)
-    server.eventBudget = WeightedSemaphore(capacity: 5 << 20)
+    server.group.events.resize(to: 6 << 20)
     call = try server.open("/etcdserverpb.Watch/Watch", timeout: nil, to: sink)
   }
 
@@ -160,12 +161,13 @@ final class StreamOrderTests {
     for _ in 0..<2 { create() }
     let pages = (1...4).map { change(2, bytes: 1 << 20, isPart: $0 < 4) }
     for watch in 0..<2 { for page in pages { update(watch, .changes([page]), reads: false) } }
-    #expect(sink.messages.count == 1 && (4 << 20...5 << 20).contains(server.eventBudget.used))
+    #expect(sink.messages.count == 1 && (4 << 20...5 << 20).contains(server.group.events.used))
     sink.read()
+    loop.run()
     update(2, .watching(from: Revision(1)))
     for page in pages { update(2, .changes([page])) }
     #expect(try responses() == Array(repeating: "2 event event event event", count: 2))
-    #expect(server.eventBudget.used == 0)
+    #expect(server.group.events.used == 0)
   }
 
   @Test("overload rejects a new watch, but only delays one that has waited for memory")
@@ -175,6 +177,7 @@ final class StreamOrderTests {
     let page = [change(2, bytes: 4 << 20)]
     for watch in 0..<2 { update(watch, .changes(page), reads: false) }
     sink.read()
+    loop.run()
     request(1)
     let overloaded = ClientError(.overloaded, "", outcome: .notApplied, retryable: true)
     for consumer in port.consumers[2...3] { consumer.receive(.end(overloaded)) }
@@ -242,7 +245,7 @@ final class StreamOrderTests {
     update(0, .changes([change(3, bytes: Limits.fragmentBytes), change(4)]))
     let rest =
       fragments ? ["3 fragment event", "4 fragment event", "4 event"] : ["4 event event event"]
-    #expect(try responses() == ["2 event"] + rest && server.eventBudget.used == 0)
+    #expect(try responses() == ["2 event"] + rest && server.group.events.used == 0)
   }
 
   @Test("a watch keeps a bounded copy of its keys")

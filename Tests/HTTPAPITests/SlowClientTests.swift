@@ -181,8 +181,9 @@ struct SlowClientTests {
     http.channel.isWritable = true
     http.channel.pipeline.fireChannelWritabilityChanged()
     #expect(http.server.metrics.unsentBytes == 0)
-    // Simulate another connection that uses the shared limit and most of its reserve.
-    http.server.group.unsentBytes.add(2400, for: nil)
+    // Simulate another connection of the same client, which has filled the limit.
+    let account = try #require(http.listener.connections.values.first).client.account
+    for _ in 0..<2 { ResponseMemory(http.server.group.unsentBytes, account).grow(to: 1200) }
     try http.request("GET", "/v1/kv/a?raw")
     http.channel.isWritable = false
     http.channel.pipeline.fireChannelWritabilityChanged()

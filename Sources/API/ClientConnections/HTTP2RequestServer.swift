@@ -58,4 +58,6 @@ package protocol HTTP2ResponseSink: AnyObject {
   /// - Parameter onSent: Called once the bytes are written, unless the stream is reset before.
   func send(_ bytes: [UInt8], isLast: Bool, onSent: @escaping () -> Void)
   func reset(isMalformed: Bool)
+  /// Whether the client is reading, and this stream's data only waits for its turn.
+  var isBeingRead: Bool { get }
 }

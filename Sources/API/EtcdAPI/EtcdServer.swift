@@ -14,16 +14,13 @@ package final class EtcdServer {
   let node: any EtcdNodeDelegate
   let services: ClientRequestDispatcher
   let settings: EtcdSettings
-  private let loop: any EventLoop
+  let loop: any EventLoop
   /// Maximum bytes of range results in one transaction response. Mutable so that tests can lower
   /// it.
   var transactionResponseBytes = Limits.transactionResponseBytes
   var connections: [ObjectIdentifier: GRPCConnection] = [:]
   let group: EtcdServerGroup
   let callBudget: WeightedSemaphore
-  let responseBudget: WeightedSemaphore
-  /// Bounds the memory of unsent watch events. Tests substitute a smaller capacity.
-  var eventBudget: WeightedSemaphore
   /// Timer work, which may be due on thousands of connections at once.
   let housekeeping: PacedWorkQueue
   let chunkScheduler: GRPCStreamScheduler
@@ -43,8 +40,6 @@ package final class EtcdServer {
   ) {
     self.group = group
     callBudget = WeightedSemaphore(sharing: group.calls, on: loop)
-    responseBudget = WeightedSemaphore(sharing: group.responses, on: loop)
-    eventBudget = WeightedSemaphore(sharing: group.events, on: loop)
     self.settings = settings
     chunkScheduler = GRPCStreamScheduler(loop)
     housekeeping = PacedWorkQueue(

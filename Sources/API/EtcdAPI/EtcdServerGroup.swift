@@ -12,16 +12,15 @@ package final class EtcdServerGroup: Sendable {
   /// The calls that await a reply from the replica. It limits only the JSON gateway.
   let pendingCalls = FairBudget(.requests, FairShare(limit: Limits.inFlight))
   let calls: SemaphoreCapacity
-  let responses: SemaphoreCapacity
-  let events: SemaphoreCapacity
+  let responses = ResponseBudget(limit: 0)
+  let events = ResponseBudget(limit: 0)
 
   /// - Parameter memoryShare: The fraction of the default budgets that the node's memory allows.
   package init(accounts: ClientAccounts = ClientAccounts(), memoryShare: Double = 1) {
     self.accounts = accounts
     partialRequestBytes = FairBudget(.requestBytes, FairShare(limit: 0))
     unsentBytes = FairBudget(.responseBytes, FairShare(limit: 0))
-    calls = SemaphoreCapacity(0, of: .requestBytes)
-    (responses, events) = (SemaphoreCapacity(0), SemaphoreCapacity(0))
+    calls = SemaphoreCapacity(0)
     resize(memoryShare: memoryShare)
   }
 

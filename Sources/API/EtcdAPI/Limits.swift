@@ -66,9 +66,9 @@ enum Limits {
   /// catch up from history.
   static let streamEventBytes = 16 << 20
   static let nodeEventBytes = 256 << 20
-  /// Maximum bytes of watch events that each stream may buffer without counting against
-  /// `streamEventBytes` or `nodeEventBytes`.
-  static let streamEventAllowance = 128 << 10
+  /// Watch events up to this size overtake their user's larger ones that wait for memory, so that
+  /// one stalled program does not delay the others of the same user.
+  static let ordinaryEventBytes = 128 << 10
   /// Maximum size of a watch response that needs no memory reservation. This is safe because each
   /// watch has at most one response in flight.
   static let smallEventBytes = 2 << 10
@@ -76,7 +76,7 @@ enum Limits {
   /// history.
   static let eventPageBytes = 4 << 20
   /// Interval between checks for stalled watch streams. A stream whose client has read nothing for
-  /// three checks (20 to 30 s) is reset if other streams are waiting for memory.
+  /// three checks (20 to 30 s) is reset if its user's streams are waiting for memory.
   static let eventCheckInterval = TimeSpan.seconds(10)
   static let eventChecksUntilStalled = 3
   /// Maximum bytes of keys and values in one `RangeStream` message. gRPC clients accept 4 MiB by
@@ -153,8 +153,8 @@ enum Limits {
   /// How many connections run their timer work per event-loop iteration. Each may send a ping,
   /// which takes 50 µs.
   static let housekeepingBatch = 64
-  /// A response header: a tag, a length and four 64-bit fields.
-  static let responseHeaderBytes = 2 + 4 * 11
+  /// A response header: a tag, a length and five 64-bit fields.
+  static let responseHeaderBytes = 2 + 5 * 11
   /// The size at which a watch response is fragmented, if the client allows fragments.
   static let fragmentBytes = 2 << 20
   /// Default interval between watch progress notifications in milliseconds, as Kubernetes

@@ -30,6 +30,7 @@ package final class HTTP2Session {
   private var hasMalformedTrailer = false
   private var headerListBytes = 0
   private var isStopped = false
+  private var secondsWithoutData = 0
   /// Why the session has stopped itself. The connection must then be closed.
   package private(set) var failure: HTTP2ConnectionError?
 
@@ -78,7 +79,15 @@ package final class HTTP2Session {
   }
 
   /// Must be called once per second.
-  package func tick() { limiter.tick() }
+  package func tick() {
+    limiter.tick()
+    secondsWithoutData += 1
+  }
+
+  /// Whether the connection has just sent data, and the stream's flow-control window is open.
+  package func isBeingRead(_ stream: StreamID) -> Bool {
+    secondsWithoutData <= 1 && nghttp2_session_get_stream_remote_window_size(handle, stream) > 0
+  }
 
   package var hasOutput: Bool { !isStopped && nghttp2_session_want_write(handle) != 0 }
 
@@ -279,7 +288,7 @@ package final class HTTP2Session {
       UnsafeRawBufferPointer(start: header, count: HTTP2FrameLimiter.headerBytes))
     guard let index = queues.index(forKey: stream) else { return }
     queues.values[index].move(count, to: &output)
-    queuedBytes -= count
+    (queuedBytes, secondsWithoutData) = (queuedBytes - count, 0)
     if queues.values[index].count == 0, let trailers = queues.remove(at: index).value.trailers {
       submit(trailers, NGHTTP2_FLAG_END_STREAM, on: stream)
     }

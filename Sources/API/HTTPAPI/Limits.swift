@@ -71,8 +71,8 @@ package struct Limits: Hashable, Sendable {
   /// Maximum unsent response bytes per connection; a client that lags further is disconnected. A
   /// single response may be larger.
   package var unsentBytes = 32 << 20
-  /// Maximum unsent response bytes across all connections, beyond which the connection being
-  /// written to is closed. Bounds the memory that many slow readers can use together.
+  /// Maximum unsent response bytes of one user (`ResponseBudget`). Beyond it, the user's streams
+  /// wait, and other responses are rejected or cut off.
   package var totalUnsentBytes = 256 << 20
   /// Chunk size of a snapshot download: about 100 µs of disk reading, and 10 ms on a fast network.
   package var snapshotChunk = 256 << 10
@@ -151,6 +151,10 @@ package struct Limits: Hashable, Sendable {
   /// field names, 29 for the date, 20 for each of up to nine numbers, and 190 for the dashboard's
   /// Content-Security-Policy.
   static let responseHeadBytes = 848
+  /// The store's largest page of events.
+  static let eventPageBytes = 4 << 20
+  /// The most bytes of JSON that one byte of a value can take, as `\u0000`.
+  static let jsonExpansion = 6
   /// Maximum width of a JSON array or object that the OpenAPI document prints on a single line.
   static let openAPIColumns = 88
   /// Maximum length of an `Idempotency-Key`, or of a lock, election or user name.

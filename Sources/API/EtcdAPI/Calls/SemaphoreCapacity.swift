@@ -1,4 +1,3 @@
-internal import ClientConnections
 internal import ClientProtocol
 internal import Synchronization
 
@@ -15,7 +14,6 @@ final class SemaphoreCapacity: Sendable {
     let wake: @Sendable () -> Void
   }
 
-  let resource: ClientResource
   private let limit: Atomic<Int>
   private let taken = Atomic(0)
   /// Counted apart from `taken`, so that light users neither wait for the queue nor starve it.
@@ -24,10 +22,7 @@ final class SemaphoreCapacity: Sendable {
   /// In order of arrival, at most one per semaphore.
   private let waiters = Mutex<[Waiter]>([])
 
-  init(_ limit: Int, of resource: ClientResource = .responseBytes) {
-    self.limit = Atomic(limit)
-    self.resource = resource
-  }
+  init(_ limit: Int) { self.limit = Atomic(limit) }
 
   func resize(to limit: Int) {
     self.limit.store(limit, ordering: .relaxed)

@@ -60,7 +60,7 @@ final class WeightedSemaphore {
     -> Bool
   {
     permit.isGranted = queue.count == canceledCount && capacity.tryTake(permit.weight)
-    if !permit.isGranted, let own = account?[capacity.resource] {
+    if !permit.isGranted, let own = account?[.requestBytes] {
       permit.isFromReserve = capacity.tryTakeReserve(permit.weight, own: own, isUrgent: isUrgent)
     }
     guard permit.isGranted || permit.isFromReserve else { return false }
@@ -70,12 +70,12 @@ final class WeightedSemaphore {
 
   private func charge(_ permit: Permit, to account: ClientAccount?) {
     permit.account = account
-    account?.add(permit.weight, to: capacity.resource)
+    account?.add(permit.weight, to: .requestBytes)
   }
 
   /// Releases a granted permit, or cancels a pending one.
   func release(_ permit: Permit) {
-    permit.account.take()?.add(-permit.weight, to: capacity.resource)
+    permit.account.take()?.add(-permit.weight, to: .requestBytes)
     guard !permit.isFromReserve else {
       permit.isFromReserve = false
       return capacity.releaseReserve(permit.weight)

@@ -31,8 +31,7 @@ final class GRPCStream: RPCResponseSink {
   /// Response bytes that the client has not read yet.
   private var unsentBytes = 0
   private var callPermit: WeightedSemaphore.Permit?
-  private var responsePermits:
-    (connection: WeightedSemaphore.Permit, node: WeightedSemaphore.Permit)?
+  private var responsePermits: (connection: WeightedSemaphore.Permit, node: ResponseMemory)?
   /// Whether the call must fail if the node has no leader for several seconds (`hasleader`).
   let needsLeader: Bool
   private let isClientV3: Bool
@@ -195,18 +194,15 @@ final class GRPCStream: RPCResponseSink {
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
     guard !isFinished else { return }
     guard responsePermits == nil else { return body() }
-    let (connectionPermit, nodePermit) = (
-      WeightedSemaphore.Permit(weight: bytes), WeightedSemaphore.Permit(weight: bytes)
-    )
-    responsePermits = (connectionPermit, nodePermit)
+    let permit = WeightedSemaphore.Permit(weight: bytes)
+    let server = connection.server
+    let memory = ResponseMemory(server.group.responses, call?.account ?? connection.client.account)
+    responsePermits = (permit, memory)
     // Stop counting this call against the node's limit on running calls. From here on, its progress
     // depends only on how fast clients read responses, and slow readers must not keep other calls
     // from starting.
     releaseCallPermit()
-    let (server, account) = (connection.server, call?.account)
-    connection.responseBudget.acquire(connectionPermit) {
-      server.responseBudget.acquire(nodePermit, for: account, body)
-    }
+    connection.responseBudget.acquire(permit) { memory.reserve(bytes, on: server.loop, body) }
   }
 
   // MARK: Ending
@@ -273,7 +269,7 @@ final class GRPCStream: RPCResponseSink {
 
   private func releaseResponsePermits() {
     guard let permits = responsePermits.take() else { return }
-    connection.server.responseBudget.release(permits.node)
+    permits.node.release()
     connection.responseBudget.release(permits.connection)
   }
 }

@@ -28,5 +28,7 @@ final class HTTP2RouteStream: HTTP2ResponseSink {
     connection.scheduleFlush()
   }
 
+  var isBeingRead: Bool { connection.session.isBeingRead(id) }
+
   func reset(isMalformed: Bool) { connection.reset(id, isMalformed ? .protocolError : .cancel) }
 }

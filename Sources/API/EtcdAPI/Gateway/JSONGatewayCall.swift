@@ -31,7 +31,7 @@ package final class JSONGatewayCall {
   package private(set) var wasInterrupted = false
 
   private let server: EtcdServer
-  private var responsePermit: WeightedSemaphore.Permit?
+  private var memory: ResponseMemory?
   /// The large message that is being converted to JSON, a chunk at a time.
   private var large: (transcoder: ProtobufJSONTranscoder, onSent: (() -> Void)?)?
   /// Sends and the end of the call, postponed until the `large` message has been converted.
@@ -97,7 +97,7 @@ package final class JSONGatewayCall {
     call?.stop()
     (call, onWritten, large, deferred) = (nil, nil, nil, [])
     chunks.removeAll(keepingCapacity: true)
-    if let permit = responsePermit.take() { server.responseBudget.release(permit) }
+    memory.take()?.release()
   }
 
   private func deliverNextChunk() {
@@ -165,10 +165,11 @@ extension JSONGatewayCall: RPCResponseSink {
 
   func reserve(_ bytes: Int, _ body: @escaping () -> Void) {
     guard !isFinished else { return }
-    guard responsePermit == nil else { return body() }
-    let permit = WeightedSemaphore.Permit(weight: bytes)
-    responsePermit = permit
-    server.responseBudget.acquire(permit, for: call?.account, body)
+    guard memory == nil else { return body() }
+    let memory = ResponseMemory(
+      server.group.responses, call?.account ?? server.unknownClient.account)
+    self.memory = memory
+    memory.reserve(bytes, on: server.loop, body)
   }
 
   func abort() {

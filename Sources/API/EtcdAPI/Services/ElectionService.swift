@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import RaftTypes
@@ -50,20 +51,24 @@ enum ElectionService {
   ) throws(GRPCStatus) {
     let observer = ElectionObserver(
       try CampaignRequest(message).queue, .init(waitsForLeader: true), in: context.request)
+    let memory = ResponseMemory(context.server.group.events, context.account)
+    context.request.onEnd(memory.release)
     func forward() {
+      memory.release()
       observer.next { event in
         switch event {
         case .ended(let error): output.end(error.map(GRPCStatus.init) ?? .stopped)
         case .changes(let changes):
           // Like etcd, send nothing while the election has no leader.
-          let responses = changes.compactMap { change in
-            change.leader.map { leader in
-              context.response(at: change.revision) { $0.write(2, leader) }
+          let leaders = changes.compactMap { change in change.leader.map { ($0, change.revision) } }
+          guard !leaders.isEmpty else { return forward() }
+          let bytes = leaders.reduce(0) { $0 + $1.0.value.count }
+          memory.reserve(bytes > Limits.smallEventBytes ? bytes : 0, on: context.server.loop) {
+            for (index, (leader, revision)) in leaders.enumerated() {
+              let response = context.response(at: revision) { $0.write(2, leader) }
+              output.send(response, onSent: index == leaders.count - 1 ? forward : nil)
             }
           }
-          guard let last = responses.last else { return forward() }
-          for response in responses.dropLast() { output.send(response) }
-          output.send(last, onSent: forward)
         }
       }
     }

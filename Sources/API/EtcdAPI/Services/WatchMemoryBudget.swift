@@ -7,22 +7,21 @@ final class WatchMemoryBudget {
   /// A granted or pending memory reservation for one watch response.
   final class Reservation {
     fileprivate let stream: WeightedSemaphore.Permit
-    fileprivate let node: WeightedSemaphore.Permit
+    fileprivate let node: ResponseMemory
     /// Whether the response has been passed to the stream. From then on, the reservation is held
     /// only until the client reads the response.
     var isSent = false
-    fileprivate var isAllowance = false
 
     var bytes: Int { stream.weight }
 
-    init(bytes: Int) { (stream, node) = (.init(weight: bytes), .init(weight: bytes)) }
+    init(bytes: Int, in budget: WatchMemoryBudget) {
+      stream = WeightedSemaphore.Permit(weight: bytes)
+      node = ResponseMemory(budget.server.group.events, budget.account)
+    }
   }
 
   private let stream = WeightedSemaphore(capacity: Limits.streamEventBytes)
-  private let node: WeightedSemaphore
-  /// A small amount of memory that this stream may use without counting against the node-wide
-  /// limit, so that ordinary events never wait for other clients to free memory.
-  private let allowance = WeightedSemaphore(capacity: Limits.streamEventAllowance)
+  private let server: EtcdServer
   private let account: ClientAccount
   private let request: RequestContext
   private let output: any RPCResponseSink
@@ -31,7 +30,7 @@ final class WatchMemoryBudget {
   private var checksWithoutProgress = 0
 
   init(_ context: EtcdCallContext, _ output: any RPCResponseSink) {
-    (node, request, self.output) = (context.server.eventBudget, context.request, output)
+    (server, request, self.output) = (context.server, context.request, output)
     account = context.account
     request.onEnd {
       for reservation in Array(self.reservations.values) { self.release(reservation) }
@@ -40,12 +39,9 @@ final class WatchMemoryBudget {
 
   /// Reserves `bytes` without waiting, or returns nil if the budget is exhausted.
   func tryReserve(_ bytes: Int) -> Reservation? {
-    let reservation = Reservation(bytes: bytes)
-    if bytes <= Limits.streamEventAllowance, allowance.tryAcquire(reservation.stream) {
-      reservation.isAllowance = true
-      return reservation
-    }
-    guard stream.tryAcquire(reservation.stream), node.tryAcquire(reservation.node, for: account)
+    let reservation = Reservation(bytes: bytes, in: self)
+    guard stream.tryAcquire(reservation.stream),
+      reservation.node.tryReserve(bytes, skipsQueue: bytes <= Limits.ordinaryEventBytes)
     else {
       stream.release(reservation.stream)
       return nil
@@ -58,22 +54,21 @@ final class WatchMemoryBudget {
   /// method returns.
   func wait(for reservation: Reservation, _ start: @escaping () -> Void) {
     track(reservation)
-    stream.acquire(reservation.stream) { [node, request, account] in
-      if !request.isEnded { node.acquire(reservation.node, for: account, start) }
+    stream.acquire(reservation.stream) { [server, request] in
+      if !request.isEnded { reservation.node.reserve(reservation.bytes, on: server.loop, start) }
     }
   }
 
   func release(_ reservation: Reservation) {
-    guard !reservation.isAllowance else { return allowance.release(reservation.stream) }
     guard reservations.removeValue(forKey: ObjectIdentifier(reservation)) != nil else { return }
-    node.release(reservation.node)
+    reservation.node.release()
     stream.release(reservation.stream)
   }
 
   /// Records that the client has read the response that was sent under `reservation`.
   func didWrite(_ reservation: Reservation) {
     reservation.isSent = false
-    if !reservation.isAllowance { checksWithoutProgress = 0 }
+    checksWithoutProgress = 0
   }
 
   private func track(_ reservation: Reservation) {
@@ -81,17 +76,16 @@ final class WatchMemoryBudget {
     if !isChecking { scheduleCheck() }
   }
 
-  /// Periodically checks for a stalled client. Its stream is aborted only if other clients are
-  /// waiting for memory.
+  /// Periodically checks for a stalled client. Its stream is aborted only if other streams are
+  /// waiting for its memory.
   private func scheduleCheck() {
     isChecking = !reservations.isEmpty
     guard isChecking else { return }
     request.schedule(after: Limits.eventCheckInterval) { [self] in
       checksWithoutProgress =
         reservations.values.contains(where: \.isSent) ? checksWithoutProgress + 1 : 0
-      guard checksWithoutProgress < Limits.eventChecksUntilStalled || !node.hasWaiters else {
-        return output.abort()
-      }
+      let isStalled = checksWithoutProgress >= Limits.eventChecksUntilStalled
+      if isStalled, server.group.events.isContended(account) { return output.abort() }
       scheduleCheck()
     }
   }

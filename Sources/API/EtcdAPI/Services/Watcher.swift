@@ -171,7 +171,8 @@ final class Watcher {
     // The revision's full size is unknown. Doubling the reservation keeps the total rereading
     // linear.
     if first.isPart, !request.allowsFragments { bytes *= 2 }
-    let next = WatchMemoryBudget.Reservation(bytes: max(bytes, Limits.eventPageBytes))
+    let next = WatchMemoryBudget.Reservation(
+      bytes: max(bytes, Limits.eventPageBytes), in: stream.budget)
     reservation = next
     stream.budget.wait(for: next) { [weak self] in self?.resume() }
     return false

@@ -136,13 +136,13 @@ extension ClientConnection {
     // reuse.
     if out.capacity > Self.retainedCapacity { out = ByteBuffer() } else { out.clear() }
     guard self.context != nil, !context.channel.isWritable else { return }
+    if let streaming, streaming.framing != nil, streaming.source.reservesMemory { return }
     // Apply the per-connection limit only if earlier output was already unsent, so that a single
     // large response does not disconnect a healthy client.
-    let wasLagging = unsent.amount > 0
-    unsent.transfer(to: client.account)
-    let isAdmitted = unsent.admits(count)
-    unsent.amount += count
-    if !isAdmitted || (wasLagging && unsent.amount > server.limits.unsentBytes) {
+    let memory = unsent ?? ResponseMemory(server.group.unsentBytes, client.account)
+    let (wasLagging, total) = (unsent != nil, memory.bytes + count)
+    unsent = memory
+    if !memory.require(total) || (wasLagging && total > server.limits.unsentBytes) {
       client.recordRejection(of: "a response", for: client.account, reason: "it is not being read")
       abort()
     }

@@ -7,7 +7,7 @@ internal import NIOCore
 /// Streamed responses. The next chunk is requested only after the client has accepted the previous
 /// one, so a connection buffers one chunk however slow the client is.
 extension ClientConnection: ResponseChunkReceiver {
-  private var streaming: StreamingResponseState? {
+  var streaming: StreamingResponseState? {
     guard case .streaming(let streaming)? = exchanges.first?.state else { return nil }
     return streaming
   }

@@ -55,8 +55,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   var isSending = false
   /// The total number of response bytes written to the channel.
   var sentBytes = 0
-  /// The number of bytes written while the channel was not writable.
-  var unsent: BudgetCharge
+  /// The bytes written while the channel was not writable.
+  var unsent: ResponseMemory?
   private var isReadPending = false
   /// Whether the client has started a TLS handshake.
   var isEncrypted = false
@@ -96,7 +96,6 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
   ) {
     client = ConnectedClient(address: address?.ipAddress, server.group.accounts)
     unparsed = BudgetCharge(server.group.bufferedBytes, client.account)
-    unsent = BudgetCharge(server.group.unsentBytes, client.account)
     (self.permit, openedTick) = (permit, server.tick)
     self.server = server
     self.listener = listener
@@ -130,7 +129,8 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     server.timeouts.move(self, to: nil)
     out = ByteBuffer()
     unread = ByteBuffer()
-    (unparsed.amount, unsent.amount) = (0, 0)
+    unparsed.amount = 0
+    unsent.take()?.release()
     client.setConnected(false)
     if case .streaming(let streaming)? = exchanges.first?.state { streaming.source.stop() }
     // Subtract this connection's requests from the server's count of buffered bytes. Skip requests
@@ -213,7 +213,7 @@ final class ClientConnection: ChannelDuplexHandler, ClientReplyReceiver {
     if context.channel.isWritable {
       backpressure = .writable
       if isClosing { stateStartTick = server.tick }
-      unsent.amount = 0
+      unsent.take()?.release()
       continueStreaming()
       resumeReading()
     } else if case .writable = backpressure {

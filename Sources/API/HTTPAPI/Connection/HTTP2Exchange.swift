@@ -32,7 +32,13 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
   private var body = ByteBuffer()
   private var receivedBytes = 0
   private var hasInputEnded = false
-  private var unsent: BudgetCharge
+  private var unsentBytes = 0
+  /// Small responses count only in their user's account: the limit on streams bounds them, and they
+  /// are never rejected, so they could take the whole budget from other users.
+  private var smallBytes = 0 {
+    didSet { exchange.buffered.account.add(smallBytes - oldValue, to: .responseBytes) }
+  }
+  private var memory: ResponseMemory?
   private let startTick: UInt64
   private var lastWriteTick: UInt64 = 0
 
@@ -40,7 +46,6 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
     (self.head, self.connection, self.output) = (head, connection, output)
     exchange = connection.makeExchange(
       .receiving(needsContinue: false), .init(isHead: head?.method == .head))
-    unsent = BudgetCharge(connection.server.group.unsentBytes, connection.client.account)
     startTick = connection.server.tick
   }
 
@@ -156,11 +161,8 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
       preconditionFailure("HTTP2Exchange: a second reply")
     }
     connection.recordReply(to: &exchange, renderer, start)
-    unsent.transfer(to: exchange.buffered.account)
     // A read is rejected before it is rendered, which is the expensive part.
-    if case .range = reply.body, reply.bufferedBytes > server.limits.smallBodyBytes,
-      !unsent.admits(reply.bufferedBytes)
-    {
+    if output != nil, case .range = reply.body, !reserve(reply.bufferedBytes) {
       return respond(.rejection(.tooManyResponseBytes))
     }
     respond(.reply(reply, renderer))
@@ -199,6 +201,7 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
   func receive(_ chunk: ResponseChunk) {
     guard case .streaming(var streaming) = exchange.state else { return }
     streaming.isChunkRequested = false
+    let isReserved = streaming.source.reservesMemory
     var (bytes, isLast) = (Bytes(), false)
     switch chunk {
     case .complete(let response): return respond(response)
@@ -222,23 +225,33 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
     }
     exchange.state = .streaming(streaming)
     if isLast { finish() }
-    send(Array(bytes), isLast: isLast)
+    send(Array(bytes), isLast: isLast, isReserved: isReserved)
   }
 
-  private func send(_ bytes: [UInt8], isLast: Bool) {
+  /// Returns whether there is room for a response. One admitted by an estimate always fits.
+  private func reserve(_ size: Int) -> Bool {
+    memory?.grow(to: size)
+    guard memory == nil, size > server.limits.smallBodyBytes else { return true }
+    let wanted = ResponseMemory(server.group.unsentBytes, exchange.buffered.account)
+    if wanted.require(size) { memory = wanted }
+    return memory != nil
+  }
+
+  private func send(_ bytes: [UInt8], isLast: Bool, isReserved: Bool = false) {
     guard let output else { return }
     let count = bytes.count
-    unsent.transfer(to: exchange.buffered.account)
-    guard count <= server.limits.smallBodyBytes || unsent.admits(count) else {
+    guard isReserved || reserve(count) else {
       connection.client.recordRejection(
-        of: "a response", for: unsent.account, reason: "too many are not being read")
+        of: "a response", for: exchange.buffered.account, reason: "too many are not being read")
       return output.reset(isMalformed: false)
     }
-    unsent.amount += count
+    unsentBytes += count
+    if memory == nil, count <= server.limits.smallBodyBytes { smallBytes += count }
     lastWriteTick = server.tick
     output.send(bytes, isLast: isLast) { [self] in
       guard self.output != nil else { return }
-      unsent.amount -= count
+      (unsentBytes, smallBytes) = (unsentBytes - count, 0)
+      memory.take()?.release()
       requestChunk()
     }
   }
@@ -247,8 +260,9 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
 
   func tick() {
     let limits = server.limits
-    let allowed = limits.stalledTicks * UInt64(1 + unsent.amount / limits.minProgressBytes)
-    let isStalled = unsent.amount > 0 && server.tick - lastWriteTick >= allowed
+    if unsentBytes > 0, output?.isBeingRead == true { lastWriteTick = server.tick }
+    let allowed = limits.stalledTicks * UInt64(1 + unsentBytes / limits.minProgressBytes)
+    let isStalled = unsentBytes > 0 && server.tick - lastWriteTick >= allowed
     guard isStalled || (!hasInputEnded && server.tick - startTick >= limits.bodyTicks) else {
       return
     }
@@ -277,7 +291,8 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
   func stop() {
     connection.http2Requests -= 1
     connection.stateStartTick = server.tick
-    (output, request, body, unsent.amount) = (nil, nil, ByteBuffer(), 0)
+    (output, request, body, smallBytes) = (nil, nil, ByteBuffer(), 0)
+    memory.take()?.release()
     // A call that the node still has stays charged until its reply.
     if case .waiting = exchange.state { return }
     finish()

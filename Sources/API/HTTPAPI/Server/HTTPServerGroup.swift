@@ -14,7 +14,7 @@ package final class HTTPServerGroup: Sendable {
   /// Request bodies, unparsed input, and responses that wait for earlier ones.
   let bufferedBytes: FairBudget
   /// Response bytes that slow clients have not read yet.
-  let unsentBytes: FairBudget
+  let unsentBytes: ResponseBudget
   let downloads = Atomic(0)
   /// The number of servers that currently share `Limits.rejectionRate`.
   let throttlingServers = Atomic(0)
@@ -34,7 +34,7 @@ package final class HTTPServerGroup: Sendable {
       .connections, FairShare(limit: limits.connections, reserve: limits.lightUserConnections))
     inFlight = FairBudget(.requests, FairShare(limit: limits.inFlight))
     bufferedBytes = FairBudget(.requestBytes, FairShare(limit: limits.inFlightBytes))
-    unsentBytes = FairBudget(.responseBytes, FairShare(limit: limits.totalUnsentBytes))
+    unsentBytes = ResponseBudget(limit: limits.totalUnsentBytes)
   }
 
   /// Applies those of `limits` that depend on the node's memory.
@@ -42,7 +42,7 @@ package final class HTTPServerGroup: Sendable {
     connections.resize(
       to: FairShare(limit: limits.connections, reserve: limits.lightUserConnections))
     bufferedBytes.resize(to: FairShare(limit: limits.inFlightBytes))
-    unsentBytes.resize(to: FairShare(limit: limits.totalUnsentBytes))
+    unsentBytes.resize(to: limits.totalUnsentBytes)
   }
 
   /// Takes the best free slot for a new connection. Nil if the connection must be closed at once.

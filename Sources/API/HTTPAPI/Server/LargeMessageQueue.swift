@@ -38,16 +38,15 @@ final class LargeMessageQueue {
     _ reply: ClientReply, for account: ClientAccount, _ deliver: @escaping (ClientReply) -> Void
   ) {
     // Charge only the per-item overhead, because the keys and values share the store's memory.
-    var charge = BudgetCharge(group.unsentBytes, account)
+    let memory = ResponseMemory(group.unsentBytes, account)
     let size =
       if case .range(let page) = reply.body { page.items.count * KeyValue.overhead } else { 0 }
-    guard !isPaused || charge.admits(size) else {
+    guard !isPaused || memory.require(size) else {
       let error = HTTPRejection.tooManyResponseBytes.error
       return deliver(ClientReply(header: reply.header, body: .failed(error)))
     }
-    charge.amount = size
     submit(for: account) {
-      charge.amount = 0
+      memory.release()
       deliver(reply)
     }
   }

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import Determinism
@@ -13,8 +14,10 @@ final class ElectionLeaderStream: StreamingResponseSource {
   private var context: RequestContext?
   private var observer: ElectionObserver?
   private var hasStarted = false
+  private lazy var memory = ResponseMemory(server.group.unsentBytes, request.account)
 
   let endsOnHalfClose = true
+  let reservesMemory = true
 
   init(_ request: Request, on server: HTTPServer, duration: TimeSpan?) {
     (self.request, self.server, self.duration) = (request, server, duration)
@@ -27,9 +30,19 @@ final class ElectionLeaderStream: StreamingResponseSource {
     if context == nil {
       let context = request.newContext(on: server, timeout: duration)
       self.context = context
+      context.onEnd(memory.release)
       observer = ElectionObserver(request.queue, .init(duration: duration), in: context)
     }
-    observer?.next { connection.receive(self.chunk(of: $0)) }
+    memory.release()
+    observer?.next { [self] event in
+      var size = 0
+      if case .changes(let changes) = event {
+        size = changes.reduce(0) { $0 + ($1.leader?.value.count ?? 0) } * Limits.jsonExpansion
+      }
+      memory.reserve(size > server.limits.smallBodyBytes ? size : 0, on: server.loop) {
+        connection.receive(self.chunk(of: event))
+      }
+    }
   }
 
   func stop() { context?.end() }

@@ -18,6 +18,7 @@ final class EtcdGatewayResponseForwarder: StreamingResponseSource {
   }
 
   var endsOnHalfClose: Bool { source?.isStreaming ?? false }
+  var reservesMemory: Bool { endsOnHalfClose }
 
   func next(for connection: any ResponseChunkReceiver) {
     guard remainder.isEmpty else { return connection.receive(.more(nextSlice(of: remainder))) }

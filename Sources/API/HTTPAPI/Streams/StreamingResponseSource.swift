@@ -9,6 +9,9 @@ protocol StreamingResponseSource: AnyObject {
   /// Whether the response ends when the client closes its sending side, as a watch does. If false,
   /// the response is still sent in full.
   var endsOnHalfClose: Bool { get }
+  /// Whether the source waits for room in a `ResponseBudget`, and holds it until `next` is called
+  /// again. The connection then does not count its chunks, and never rejects one.
+  var reservesMemory: Bool { get }
   /// Requests the next chunk. `connection.receive` is called exactly once, on the event loop and
   /// possibly before this method returns, unless `stop` is called first.
   func next(for connection: any ResponseChunkReceiver)
@@ -23,6 +26,8 @@ protocol StreamingResponseSource: AnyObject {
 }
 
 extension StreamingResponseSource {
+  var reservesMemory: Bool { false }
+
   func interrupt(mayRedirect: Bool) -> Bool { false }
 }
 
