@@ -11,7 +11,8 @@ struct DefinitionPropertyTests {
   private static let complete = Array(
     """
     {"address":"10.0.0.1","name":"web","policy":"pool","nodes":[2,1],"interface":"eth0",\
-    "check":"tcp://127.0.0.1:1","interval":"2s","timeout":"1500ms","rise":4,"fall":5,"hook":"h",\
+    "check":"tcp://127.0.0.1:1","extra_checks":["process:p","program:q -a 'b c'"],\
+    "interval":"2s","timeout":"1500ms","rise":4,"fall":5,"hook":"h",\
     "hook_failure":"ignore","hook_timeout":"6s","verify_interval":"7s","failback":"8s",\
     "apart":"db","unit":"u.service","stop_timeout":"9s","start_grace":"11s","group":["10.0.0.2"],\
     "source":"10.0.1.9","probe":"off","balancer_name":"b","port":53,"protocol":"udp",\

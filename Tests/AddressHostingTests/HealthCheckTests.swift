@@ -1,5 +1,6 @@
 import BinaryCodec
 import ClientProtocol
+import Determinism
 import NetworkTypes
 import Testing
 
@@ -18,6 +19,31 @@ struct HealthCheckTests {
   func presentReason() {
     var tracker = HealthCheckTracker(HealthCheck(.program("check")))
     #expect(["refused", "404"].map { tracker.record($0).remark } == ["refused", "404"])
+  }
+
+  @Test("all checks must pass, and the remark names the failed one without arguments or output")
+  func several() throws {
+    let host = try ScriptedHost { $0.check = HealthCheck(.process("db")) }
+    host.checkResult = .some(nil)
+    host.wait(.seconds(5))
+    #expect(host.health?.state == .healthy)
+    host.entry.service.options.extraProbes = [.program("failing", arguments: ["secret"])]
+    host.update()
+    #expect(host.health?.state == .failing && host.health?.output == "last line")
+    #expect(host.health?.remark == "check program:failing: exit status 2")
+    host.entry.service.options.extraProbes = []
+    host.checkResult = nil
+    host.update()
+    #expect(host.health == ServiceHealth(.healthy), "the remaining check keeps its result")
+  }
+
+  @Test("with a unit, a standby runs its programs but not its process checks")
+  func standby() throws {
+    let host = try ScriptedHost.withUnit {
+      $0.check = HealthCheck(.process("db"))
+      $0.options.extraProbes = [.program("failing")]
+    }
+    #expect(host.checks == 0 && host.health?.state == .failing)
   }
 
   @Test(

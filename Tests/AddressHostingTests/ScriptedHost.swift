@@ -169,6 +169,8 @@ final class ScriptedHost {
       case .registerNotice: notices += 1
       case .start(let id, .hook(let action, let hook)):
         hooks.append((id, action, hook.fencingToken))
+      case .start(let id, .check(.program("failing", _))):
+        results.append(.programFailed(id, failure: "exit status 2", output: "last line"))
       case .start(let id, .check):
         checks += 1
         if let checkResult { results.append(.finished(id, failure: checkResult)) }

@@ -16,6 +16,7 @@ extension ServiceAddressDefinition {
       (check, rise, fall) = (stored.probe.description, UInt64(stored.rise), UInt64(stored.fall))
       (interval, timeout) = (Duration(span: stored.interval), Duration(span: stored.timeout))
     }
+    extraChecks = options.extraProbes.map(\.description)
     if hook != nil { hookFailure = options.hookFailureCounts ? .move : .ignore }
     hookTimeout = options.hookTimeout.map(Duration.init(span:))
     verifyInterval = options.verifyInterval.map(Duration.init(span:))
@@ -59,7 +60,6 @@ extension ServiceAddressDefinition {
 
   package func stored() throws(ValidationError) -> ServiceAddress {
     try validateBounds()
-    try Self.requireUnredacted(check, "check")
     let primary = try Self.unicast(address, "address")
     var service = ServiceAddress(
       primary, name: try Self.label(name, "name") ?? "\(primary)", policy: policy ?? .spread)
@@ -75,6 +75,10 @@ extension ServiceAddressDefinition {
     (service.nodes, service.interface, service.failback) = (nodes, interface, failback?.span)
     service.apart = try Self.label(apart, "apart")
     service.check = try storedCheck()
+    for text in extraChecks {
+      service.options.extraProbes.append(try Self.probe(text, "extra_checks"))
+    }
+    try require(service.probes.areDistinct, "extra_checks", "must not repeat a check")
     try storeHook(in: &service)
     try storeUnit(in: &service)
     try storeAddresses(in: &service)
@@ -102,17 +106,30 @@ extension ServiceAddressDefinition {
       "is redacted, because it was read without the role root: read the definition as root")
   }
 
+  private static func probe(_ text: String, _ key: String) throws(ValidationError)
+    -> HealthCheck.Probe
+  {
+    let probe = HealthCheck.Probe(text)
+    for form in [text, probe?.description] { try requireUnredacted(form, key) }
+    let forms =
+      text.hasPrefix("program:")
+      ? "a check of the node itself: program:NAME for a file in addresses.programs, and at most 32 "
+        + "arguments on one line of 1,024 bytes. No shell runs it, so | & ; < > $ ` and \\ are "
+        + "allowed only in closed quotes"
+      : "a check of the node itself: http(s)://127.0.0.1:8080/health, tcp://127.0.0.1:5432, "
+        + "process:NAME or program:NAME"
+    return try parse(text, key, as: forms) { _ in probe }
+  }
+
   private func storedCheck() throws(ValidationError) -> HealthCheck? {
     guard let check else {
+      try require(extraChecks.isEmpty, "extra_checks", "needs a check: put the first one there")
       try require(
         policy != .follow, "policy",
         "follow needs a check: the address is assigned only to a node where that check passes")
       return nil
     }
-    let forms =
-      "a check of the node itself: http(s)://127.0.0.1:8080/health, tcp://127.0.0.1:5432 or "
-      + "program:NAME"
-    var stored = HealthCheck(try parse(check, "check", as: forms) { HealthCheck.Probe($0) })
+    var stored = HealthCheck(try Self.probe(check, "check"))
     let timing = CheckTiming(interval: interval, timeout: timeout, rise: rise, fall: fall)
     try timing.validate(fieldPrefix: "")
     (stored.interval, stored.timeout) = (timing.interval.span, timing.timeout.span)
@@ -137,10 +154,10 @@ extension ServiceAddressDefinition {
   }
 
   private func storeUnit(in service: inout ServiceAddress) throws(ValidationError) {
-    switch (unit, service.check?.probe) {
-    case (nil, _), (_, nil), (_, .program?):
-      try require(startGrace == nil, "start_grace", "needs a unit and a tcp, http or https check")
-    case _:
+    if unit == nil || !service.probes.contains(where: \.needsRunningService) {
+      try require(
+        startGrace == nil, "start_grace", "needs a unit and a tcp, http, https or process check")
+    } else {
       // Store even the default, so that the definition requires the feature level at which standbys
       // skip the check.
       service.options.startGrace = startGrace?.span ?? ServiceAddressOptions.defaultStartGrace

@@ -22,8 +22,10 @@ public struct ServiceAddressDefinition: Hashable, Sendable {
   /// Default: the interface on the address's network.
   public var interface: String?
   /// A health check that each node runs against itself: `http://127.0.0.1:8080/health`,
-  /// `https://…`, `tcp://127.0.0.1:5432` or `program:NAME`.
+  /// `https://…`, `tcp://127.0.0.1:5432`, `process:NAME` or `program:NAME ARGUMENT…`.
   public var check: String?
+  /// Further checks that must also pass. They have the same forms and timing as `check`.
+  public var extraChecks: [String] = []
   /// The time between checks. Default: 1 s.
   public var interval: Duration?
   /// A check that takes longer fails. Default: 1 s.
@@ -84,8 +86,13 @@ extension ServiceAddressDefinition: DefinitionRecord {
       .schema("ID"),
     .init("interface", \.interface, "Network interface, if not the one in the address's subnet.")
       .schema("Interface"),
-    .init("check", \.check, "http(s)://127.0.0.1:PORT/PATH, tcp://127.0.0.1:PORT or program:NAME.")
-      .clears("interval", "timeout", "rise", "fall", "start_grace"),
+    .init(
+      "check", \.check,
+      "http(s)://127.0.0.1:PORT/PATH, tcp://127.0.0.1:PORT, process:NAME or program:NAME [ARG…]."
+    ).clears("extra_checks", "interval", "timeout", "rise", "fall", "start_grace"),
+    .init(
+      "extra_checks", list: \.extraChecks, ServiceAddressOptions.maxExtraProbes,
+      "Further checks that must also pass, with the same timing."),
     .init("interval", \.interval, "Health check interval.").defaults(to: CheckTiming().interval),
     .init("timeout", \.timeout, "Health check timeout.").defaults(to: CheckTiming().timeout),
     .init("rise", \.rise, "Passed checks until healthy.").defaults(to: CheckTiming().rise),

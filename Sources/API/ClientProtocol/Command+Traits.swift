@@ -47,6 +47,9 @@ extension Command.Operation {
     case .lease, .settle:
       FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "lease", isAudited: false)
     case .release: FeatureAndAuditTraits(level: FeatureLevel(2), auditAction: "release")
+    case .service(.define(let service)) where service.needsLevel7,
+      .service(.redefine(let service, _)) where service.needsLevel7:
+      FeatureAndAuditTraits(level: .extendedChecks, auditAction: "change addresses")
     case .service(.define(let service)) where service.options.needsLevel6,
       .service(.redefine(let service, _)) where service.options.needsLevel6:
       FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change addresses")

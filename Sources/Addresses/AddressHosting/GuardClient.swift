@@ -246,7 +246,7 @@ struct GuardClient: Sendable {
       if isStoppingUnit { unansweredSince = context.now }
       return receive(reply, &context)
     case .closed(_, let reason): return close(because: reason, &context)
-    case .finished, .registrations, .peersChanged: return nil
+    case .finished, .programFailed, .registrations, .peersChanged: return nil
     }
   }
 

@@ -1,15 +1,27 @@
 internal import NetworkTypes
 
-// The text form of a health check: `http://127.0.0.1:8080/health`, `tcp://127.0.0.1:5432` or
-// `program:is-primary`.
+// The text form of a health check: `http://127.0.0.1:8080/health`, `tcp://127.0.0.1:5432`,
+// `process:haproxy` or `program:is-primary --port 5432`.
 extension HealthCheck.Probe: CustomStringConvertible {
   /// Returns nil for invalid text or a non-loopback address: a node checks only its local instance
   /// of a service.
   public init?(_ text: String) {
     if text.hasPrefix("program:") {
-      let name = String(text.dropFirst(8))
-      guard ServiceAddress.isName(name) else { return nil }
-      self = .program(name)
+      guard text.utf8.count <= Limits.name, let words = CommandWords.split(text.dropFirst(8)),
+        let name = words.first, ServiceAddress.isName(name),
+        words.count - 1 <= Limits.checkArguments
+      else { return nil }
+      self = .program(name, arguments: Array(words.dropFirst()))
+      // Quoting can lengthen the text, which must stay readable.
+      guard description.utf8.count <= Limits.name else { return nil }
+      return
+    }
+    if text.hasPrefix("process:") {
+      let name = text.dropFirst(8)
+      guard (1...64).contains(name.utf8.count), !name.contains("/"),
+        name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
+      else { return nil }
+      self = .process(String(name))
       return
     }
     guard let colon = text.firstIndex(of: ":"), text[colon...].hasPrefix("://") else { return nil }
@@ -40,10 +52,22 @@ extension HealthCheck.Probe: CustomStringConvertible {
 
   public var description: String {
     switch self {
+    case .tcp, .process: label
+    case .http(_, _, let path), .https(_, _, let path): label + path
+    case .program(_, [ServiceAddress.redactionMark]): label + " " + ServiceAddress.redactionMark
+    case .program(_, let arguments):
+      ([label] + arguments.map(CommandWords.quoted)).joined(separator: " ")
+    }
+  }
+
+  /// The text that every user may see: without a path or arguments.
+  package var label: String {
+    switch self {
     case .tcp(let address, let port): "tcp://\(Self.host(address)):\(port)"
-    case .http(let address, let port, let path): "http://\(Self.host(address)):\(port)\(path)"
-    case .https(let address, let port, let path): "https://\(Self.host(address)):\(port)\(path)"
-    case .program(let name): "program:\(name)"
+    case .http(let address, let port, _): "http://\(Self.host(address)):\(port)"
+    case .https(let address, let port, _): "https://\(Self.host(address)):\(port)"
+    case .program(let name, _): "program:\(name)"
+    case .process(let name): "process:\(name)"
     }
   }
 

@@ -22,6 +22,10 @@ enum Limits {
   static let name = 1024
   /// Maximum number of nodes in a status response; larger than any real cluster.
   static let nodes = 256
+  /// Maximum number of checks of one address. Each may start a process every interval.
+  static let checks = 8
+  /// Maximum number of a check program's arguments. Together they also fit in `name` bytes.
+  static let checkArguments = 32
   /// Maximum number of addresses grouped with a primary service address.
   static let groupedAddresses = 32
   /// Maximum number of load balancer backends. It bounds the cost of building the table that maps

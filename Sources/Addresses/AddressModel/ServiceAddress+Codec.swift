@@ -28,6 +28,14 @@ extension ServiceAddress: BinaryCoded {
 
   package var needsLevel4: Bool { options != ServiceAddressOptions() }
 
+  package var needsLevel7: Bool {
+    switch check?.probe {
+    case .process?: true
+    case .program(_, let arguments)? where !arguments.isEmpty: true
+    case .tcp?, .http?, .https?, .program?, nil: !options.extraProbes.isEmpty
+    }
+  }
+
   public func write(to writer: inout ByteWriter) {
     address.write(to: &writer)
     writer.write(text: name)
@@ -69,32 +77,8 @@ extension ServiceAddress: BinaryCoded {
 }
 
 extension HealthCheck {
-  private enum ProbeWireTag {
-    static let tcp: UInt8 = 1
-    static let http: UInt8 = 2
-    static let program: UInt8 = 3
-    static let https: UInt8 = 4
-  }
-
   func write(to writer: inout ByteWriter) {
-    switch probe {
-    case .tcp(let address, let port):
-      writer.write(ProbeWireTag.tcp)
-      address.write(to: &writer)
-      writer.write(port)
-    case .http(let address, let port, let path), .https(let address, let port, let path):
-      if case .https = probe {
-        writer.write(ProbeWireTag.https)
-      } else {
-        writer.write(ProbeWireTag.http)
-      }
-      address.write(to: &writer)
-      writer.write(port)
-      writer.write(text: path)
-    case .program(let name):
-      writer.write(ProbeWireTag.program)
-      writer.write(text: name)
-    }
+    probe.write(to: &writer)
     writer.write(interval.nanoseconds)
     writer.write(timeout.nanoseconds)
     writer.write(rise)
@@ -102,24 +86,75 @@ extension HealthCheck {
   }
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
-    let code = try reader.readUInt8()
-    switch code {
-    case ProbeWireTag.tcp:
-      let address = try IPAddress(from: &reader)
-      self.init(.tcp(address, port: try reader.readUInt16()))
-    case ProbeWireTag.http, ProbeWireTag.https:
-      let address = try IPAddress(from: &reader)
-      let port = try reader.readUInt16()
-      let path = try reader.readText(limit: Limits.name)
-      let probe = code == ProbeWireTag.http ? Probe.http : Probe.https
-      self.init(probe(address, port, path))
-    case ProbeWireTag.program: self.init(.program(try reader.readText(limit: Limits.name)))
-    default: throw .unknown("check", value: UInt64(code))
-    }
+    self.init(try Probe(from: &reader))
     interval = TimeSpan(nanoseconds: try reader.readUInt64())
     timeout = TimeSpan(nanoseconds: try reader.readUInt64())
     rise = try reader.readUInt8()
     fall = try reader.readUInt8()
+  }
+}
+
+extension HealthCheck.Probe {
+  private enum ProbeWireTag {
+    static let tcp: UInt8 = 1
+    static let http: UInt8 = 2
+    static let program: UInt8 = 3
+    static let https: UInt8 = 4
+    static let programWithArguments: UInt8 = 5
+    static let process: UInt8 = 6
+  }
+
+  func write(to writer: inout ByteWriter) {
+    switch self {
+    case .tcp(let address, let port):
+      writer.write(ProbeWireTag.tcp)
+      address.write(to: &writer)
+      writer.write(port)
+    case .http(let address, let port, let path), .https(let address, let port, let path):
+      if case .https = self {
+        writer.write(ProbeWireTag.https)
+      } else {
+        writer.write(ProbeWireTag.http)
+      }
+      address.write(to: &writer)
+      writer.write(port)
+      writer.write(text: path)
+    case .program(let name, let arguments):
+      writer.write(arguments.isEmpty ? ProbeWireTag.program : ProbeWireTag.programWithArguments)
+      writer.write(text: name)
+      if !arguments.isEmpty { writer.write(UInt32(arguments.count)) }
+      for argument in arguments { writer.write(text: argument) }
+    case .process(let name):
+      writer.write(ProbeWireTag.process)
+      writer.write(text: name)
+    }
+  }
+
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+    let code = try reader.readUInt8()
+    switch code {
+    case ProbeWireTag.tcp:
+      let address = try IPAddress(from: &reader)
+      self = .tcp(address, port: try reader.readUInt16())
+    case ProbeWireTag.http, ProbeWireTag.https:
+      let address = try IPAddress(from: &reader)
+      let port = try reader.readUInt16()
+      let path = try reader.readText(limit: Limits.name)
+      let probe = code == ProbeWireTag.http ? Self.http : Self.https
+      self = probe(address, port, path)
+    case ProbeWireTag.program: self = .program(try reader.readText(limit: Limits.name))
+    case ProbeWireTag.programWithArguments:
+      let name = try reader.readText(limit: Limits.name)
+      var arguments: [String] = []
+      for _ in 0..<(try reader.readCount(limit: Limits.checkArguments)) {
+        arguments.append(try reader.readText(limit: Limits.name))
+      }
+      // An empty list would pass the level check, although older nodes reject the tag.
+      guard !arguments.isEmpty else { throw .unknown("check", value: UInt64(code)) }
+      self = .program(name, arguments: arguments)
+    case ProbeWireTag.process: self = .process(try reader.readText(limit: Limits.name))
+    default: throw .unknown("check", value: UInt64(code))
+    }
   }
 }
 

@@ -3,18 +3,23 @@ extension ServiceAddress {
   /// redacted one cannot be written back.
   package static let redactionMark = "(not shown)"
 
-  /// The definition as a user without the role root sees it: without the paths of HTTP checks,
-  /// which may contain tokens, and without the backend prefixes for which `mayRead` is false.
+  /// The definition as a user without the role root sees it: without the paths of HTTP checks and
+  /// the arguments of programs, which may contain tokens, and without the backend prefixes for
+  /// which `mayRead` is false.
   package func redacted(mayRead: (String) -> Bool) -> ServiceAddress {
     func redacted(_ path: String) -> String { path == "/" ? path : "/" + Self.redactionMark }
-    var copy = self
-    switch check?.probe {
-    case .http(let host, let port, let path)?:
-      copy.check?.probe = .http(host, port: port, path: redacted(path))
-    case .https(let host, let port, let path)?:
-      copy.check?.probe = .https(host, port: port, path: redacted(path))
-    case .tcp?, .program?, nil: break
+    func redacted(probe: HealthCheck.Probe) -> HealthCheck.Probe {
+      switch probe {
+      case .http(let host, let port, let path): .http(host, port: port, path: redacted(path))
+      case .https(let host, let port, let path): .https(host, port: port, path: redacted(path))
+      case .program(let name, let arguments):
+        .program(name, arguments: arguments.isEmpty ? [] : [Self.redactionMark])
+      case .tcp, .process: probe
+      }
     }
+    var copy = self
+    if let check { copy.check?.probe = redacted(probe: check.probe) }
+    copy.options.extraProbes = options.extraProbes.map(redacted(probe:))
     for (index, balancer) in options.balancers.enumerated() {
       if let path = balancer.check, path.hasPrefix("/") {
         copy.options.balancers[index].check = redacted(path)

@@ -58,6 +58,9 @@ public struct ServiceAddress: Hashable, Sendable {
     [address] + options.group + (options.source.map { [$0] } ?? [])
   }
 
+  /// The probes that must all pass. They share the timing of `check`.
+  package var probes: [HealthCheck.Probe] { check.map { [$0.probe] + options.extraProbes } ?? [] }
+
   /// Whether `other` is another service that has one of the same addresses, or the same unit.
   package func conflicts(with other: ServiceAddress) -> Bool {
     let sharesUnit = options.unit != nil && other.options.unit?.name == options.unit?.name
@@ -90,7 +93,12 @@ public struct HealthCheck: Hashable, Sendable {
     /// the host.
     case https(IPAddress, port: UInt16, path: String)
     /// Passes if the named program in the host's `addresses.programs` exits with status 0.
-    case program(String)
+    case program(String, arguments: [String] = [])
+    /// Passes if a process with this name is running.
+    case process(String)
+
+    /// Whether the probe can pass only while the service runs. A program may test anything.
+    package var needsRunningService: Bool { if case .program = self { false } else { true } }
   }
 
   public var probe: Probe

@@ -27,10 +27,13 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   package var startGrace: TimeSpan?
   /// Whether other members probe the address.
   package var isProbed = true
+  /// The probes of the checks after the first.
+  package var extraProbes: [HealthCheck.Probe] = []
 
   package static let defaultStartGrace = TimeSpan.seconds(30)
   package static let defaultHookTimeout = TimeSpan.seconds(10)
   package static var maxGroupedAddresses: Int { Limits.groupedAddresses }
+  package static var maxExtraProbes: Int { Limits.checks - 1 }
 
   package init() {}
 }
@@ -65,6 +68,8 @@ extension ServiceAddressOptions {
 
   /// A flag bit that is set if the settings of feature level 6 come last.
   private static let hasLevel6Settings: UInt8 = 0x20
+  /// A flag bit that is set if `extraProbes` follow, which need feature level 7.
+  private static let hasExtraProbes: UInt8 = 0x10
 
   private var hasLevel6Settings: Bool {
     !isProbed || balancers.contains(where: \.resetsConnections)
@@ -91,7 +96,10 @@ extension ServiceAddressOptions {
     if startGrace != nil { flags |= Self.hasStartGrace }
     if isList { flags |= Self.hasBalancerList }
     if hasLevel6Settings { flags |= Self.hasLevel6Settings }
+    if !extraProbes.isEmpty { flags |= Self.hasExtraProbes }
     writer.write(flags)
+    if !extraProbes.isEmpty { writer.write(UInt32(extraProbes.count)) }
+    for probe in extraProbes { probe.write(to: &writer) }
     defer {
       for flag in hasLevel6Settings ? [isProbed] + balancers.map(\.resetsConnections) : [] {
         writer.write(flag)
@@ -117,8 +125,15 @@ extension ServiceAddressOptions {
 
   init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     let flags = try reader.readUInt8()
-    guard flags & ~(Self.hasStartGrace | Self.hasBalancerList | Self.hasLevel6Settings) <= 1 else {
-      throw .unknown("flag", value: UInt64(flags))
+    let known =
+      Self.hasStartGrace | Self.hasBalancerList | Self.hasLevel6Settings | Self.hasExtraProbes
+    guard flags & ~known <= 1 else { throw .unknown("flag", value: UInt64(flags)) }
+    if flags & Self.hasExtraProbes != 0 {
+      for _ in 0..<(try reader.readCount(limit: Self.maxExtraProbes)) {
+        extraProbes.append(try HealthCheck.Probe(from: &reader))
+      }
+      // An empty list would pass the level check, although older nodes reject the flag.
+      guard !extraProbes.isEmpty else { throw .unknown("flag", value: UInt64(flags)) }
     }
     hookFailureCounts = flags & 1 != 0
     if flags & Self.hasStartGrace != 0 {

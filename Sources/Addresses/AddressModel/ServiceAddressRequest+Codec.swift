@@ -178,8 +178,10 @@ extension SortedMap<IPAddress, ServiceHealth> {
     writer.write(UInt32(count))
     for (address, health) in self {
       address.write(to: &writer)
-      health.state.write(flag: health.blocksTakeover, to: &writer)
+      let flags: UInt8 = (health.blocksTakeover ? 0x80 : 0) | (health.output.isEmpty ? 0 : 0x40)
+      writer.write(health.state.code | flags)
       writer.write(text: health.remark)
+      if !health.output.isEmpty { writer.write(text: health.output) }
     }
   }
 
@@ -187,9 +189,13 @@ extension SortedMap<IPAddress, ServiceHealth> {
     self.init()
     for _ in 0..<(try reader.readCount(limit: Limits.services)) {
       let address = try IPAddress(from: &reader)
-      let (state, blocksTakeover) = try ServiceHealth.State.readWithFlag(from: &reader)
+      let code = try reader.readUInt8()
+      guard let state = ServiceHealth.State.allCases.first(where: { $0.code == code & 0x3F }) else {
+        throw .unknown(ServiceHealth.State.codeName, value: UInt64(code))
+      }
       var health = ServiceHealth(state, try reader.readText(limit: Limits.text))
-      health.blocksTakeover = blocksTakeover
+      health.blocksTakeover = code & 0x80 != 0
+      if code & 0x40 != 0 { health.output = try reader.readText(limit: Limits.name) }
       self[address] = health
     }
   }

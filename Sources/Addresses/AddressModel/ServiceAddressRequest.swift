@@ -52,6 +52,9 @@ public struct ServiceHealth: Hashable, Sendable {
   public var state: State
   /// A description of the problem for operators. Empty if healthy.
   public var remark: String
+  /// The last line that a failed check program printed. Only root may see it, so it is never part
+  /// of `remark`. Sent from feature level 7.
+  package var output = ""
   /// Whether processes of the address's unit may run on the node outside a lease, so that no node
   /// may start the unit.
   package var blocksTakeover = false
@@ -73,6 +76,14 @@ public struct ServiceHealth: Hashable, Sendable {
 }
 
 extension ServiceHealth.State: ByteCodedEnum { package static let codeName = "health" }
+
+extension SortedMap<IPAddress, ServiceHealth> {
+  package var withoutOutput: Self {
+    var copy = self
+    copy.updateAll { _, health in health.output = "" }
+    return copy
+  }
+}
 
 /// The periodic status report that a node sends to the leader if it is eligible to hold service
 /// addresses. The report also renews the node's leases on its assigned addresses, so it is sent

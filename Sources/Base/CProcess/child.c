@@ -112,6 +112,13 @@ static void offer_to_oom_killer(pid_t pid) {
   close(file);
 }
 
+int child_open_output(void) {
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) return -1;
+  close(ends[1]);
+  return ends[0];
+}
+
 int child_start_announced(const struct child_plan *plan, bool is_silent,
                           struct child_launch *launch) {
 #ifdef SYS_close_range
@@ -127,8 +134,17 @@ int child_start_announced(const struct child_plan *plan, bool is_silent,
   struct child_plan own = *plan;
   own.input = null;
   if (is_silent) own.output = null;
+  int writer = -1;
+  if (plan->output >= 0) {
+    // This thread has lost the pipe, but /proc/self still lists the process's descriptors.
+    char path[32];
+    snprintf(path, sizeof path, "/proc/self/fd/%d", plan->output);
+    writer = open(path, O_WRONLY | O_CLOEXEC);
+    own.output = writer >= 0 ? writer : null;
+  }
   pid_t pid;
   int code = spawn(&own, child_subreaper, &pid, launch);
+  if (writer >= 0) close(writer);
   close(null);
   if (code == 0) offer_to_oom_killer(pid);
   return code;

@@ -22,6 +22,9 @@ public struct FeatureLevel: Comparable, Hashable, Sendable, CustomStringConverti
   package static let explicitAllKeysFlag = FeatureLevel(7)
   /// The first level at which an address's fencing token comes from the time, not the log index.
   package static let timeBasedFencingTokens = FeatureLevel(7)
+  /// The first level with several checks per address, program arguments, process checks, and the
+  /// output of a failed check.
+  package static let extendedChecks = FeatureLevel(7)
   /// The first level at which a quota does not reject the restart lock.
   package static let restartLockBeyondQuotas = FeatureLevel(7)
   /// The first level that stores renewed tokens, overlapping passwords and users' creation numbers.

@@ -26,8 +26,11 @@ package final class ChildProcess: Sendable {
 
   /// Starts a task without waiting for exec(2), which hangs with the program's file system. If that
   /// fails or takes too long, the process exits, and `launchError` says why.
-  package init(launching invocation: ProcessInvocation) throws(SpawnError) {
-    let launch = ProgramLaunch(invocation)
+  /// - Parameter output: receives stdout and stderr. If nil, they are inherited.
+  package init(launching invocation: ProcessInvocation, output: OutputTail? = nil)
+    throws(SpawnError)
+  {
+    let launch = ProgramLaunch(invocation, output: output?.descriptor)
     pid = try launch.start()
     self.launch = launch
   }

@@ -10,13 +10,14 @@ final class ProgramLaunch: Sendable {
   private static let blocked = Mutex<[ProgramLaunch]>([])
 
   private let invocation: ProcessInvocation
+  private let output: Int32?
   private let deadline = SuspendingClock.now + .seconds(ExternalPath.timeoutSeconds)
   private let outcome = Mutex<Result<Void, SpawnError>?>(nil)
   /// The semaphore orders the accesses to `pid`.
   nonisolated(unsafe) private let shared = UnsafeMutablePointer<child_launch>.allocate(capacity: 1)
 
-  init(_ invocation: ProcessInvocation) {
-    self.invocation = invocation
+  init(_ invocation: ProcessInvocation, output: Int32?) {
+    (self.invocation, self.output) = (invocation, output)
     shared.initialize(to: child_launch())
     sem_init(forked, 0, 0)
   }
@@ -46,7 +47,7 @@ final class ProgramLaunch: Sendable {
     let isSilent = ChildProcess.isOutputBlocked.withLock { $0 }()
     let code = DedicatedThread.start("launch") { [self] in
       let result = Result { () throws(SpawnError) in
-        try invocation.withPlan { child_start_announced($0, isSilent, shared) }
+        try invocation.withPlan(output: output) { child_start_announced($0, isSilent, shared) }
       }
       outcome.withLock { $0 = $0 ?? result }
       sem_post(forked)

@@ -28,6 +28,11 @@ extension ServiceAddressOverview {
     let lines = lines.map { line in
       line.redacted { prefix in readable.contains { $0.covers(prefix: Bytes(prefix.utf8)) } }
     }
+    let candidates = candidates.map {
+      Candidate(
+        node: $0.node, isDrained: $0.isDrained, reportAgeMilliseconds: $0.reportAgeMilliseconds,
+        health: $0.health.withoutOutput)
+    }
     return ServiceAddressOverview(lines: lines, candidates: candidates)
   }
 }

@@ -40,7 +40,8 @@ function row(service, { status, services, servicesError, isStale }) {
       standbys.length > 0 && make("small", {}, `standby: ${standbys.join(", ")}`)),
     make(
       "td", { "data-name": "Health check", class: "wide" },
-      service.check ?? (isBalancer(service) ? "any active backend" : "none"), failures(reports)),
+      service.check ?? (isBalancer(service) ? "any active backend" : "none"),
+      ...(definition.extra_checks ?? []).map((check) => make("div", {}, check)), failures(reports)),
     actionsCell(user.isRoot && !service.pin && targets.length > 0
       && action("Move", `Move ${address}`, () => move(service, targets, services))));
 }
@@ -48,8 +49,9 @@ function row(service, { status, services, servicesError, isStale }) {
 /** Nodes usually fail for the same reason, which is shown once. */
 function failures(reports) {
   const failing = reports.filter(({ state }) => state !== "healthy");
-  return [...new Set(failing.map(({ remark }) => remark))].map((remark) => {
-    const ids = failing.filter((one) => one.remark === remark).map(({ node }) => node);
+  const reason = ({ remark, output }) => (output ? `${remark}: ${output}` : remark);
+  return [...new Set(failing.map(reason))].map((remark) => {
+    const ids = failing.filter((one) => reason(one) === remark).map(({ node }) => node);
     return make("small", {}, `${ids.length > 1 ? "nodes" : "node"} ${ids.join(", ")}: ${remark}`);
   });
 }

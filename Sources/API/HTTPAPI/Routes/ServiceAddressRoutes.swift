@@ -155,6 +155,7 @@ extension JSONWriter {
         member("address", "\(address)")
         member("state", health.state.rawValue)
         member("remark", health.remark)
+        if !health.output.isEmpty { member("output", health.output) }
         endObject()
       }
       endArray()

@@ -175,6 +175,7 @@ extension JSONReplyParser {
       case "address": health.address = try scanner.readString()
       case "state": health.state = ServiceHealth.State(rawValue: try scanner.readString())
       case "remark": health.remark = try scanner.readString()
+      case "output": health.output = try scanner.readString()
       default: return false
       }
       return true

@@ -74,6 +74,10 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var state: ServiceHealth.State?
     /// A description of the problem; empty if there is none.
     public internal(set) var remark = ""
+    /// The last line that a failed check program printed. Empty unless the caller is root.
+    public internal(set) var output = ""
+
+    package var explanation: String { remark + (output.isEmpty ? "" : ": \(output)") }
   }
 
   public let addresses: [Address]

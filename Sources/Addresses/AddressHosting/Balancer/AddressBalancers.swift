@@ -86,7 +86,7 @@ struct AddressBalancers: Sendable {
       guard let assignment else { return }
       context.report(.balancer(BalancerUpdate(address, assignment: assignment, .flows(chunk))))
     case .reply(_, .flowCopyProblem(let problem)): flowCopyProblem = problem
-    case .reply, .closed, .peersChanged: break
+    case .reply, .closed, .programFailed, .peersChanged: break
     }
   }
 

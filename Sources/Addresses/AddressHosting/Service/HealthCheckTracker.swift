@@ -20,8 +20,9 @@ struct HealthCheckTracker: Sendable {
   }
 
   /// - Parameter failure: why the check failed, or nil if it passed.
-  mutating func record(_ failure: String?) -> ServiceHealth {
-    let result = failure.map { ServiceHealth(.failing, $0) } ?? ServiceHealth(.healthy)
+  mutating func record(_ failure: String?, output: String = "") -> ServiceHealth {
+    var result = failure.map { ServiceHealth(.failing, $0) } ?? ServiceHealth(.healthy)
+    result.output = output
     if let health, health.state != result.state {
       contraryResults += 1
       guard contraryResults >= (failure == nil ? check.rise : check.fall) else { return health }

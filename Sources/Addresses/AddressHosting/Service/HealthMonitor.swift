@@ -31,18 +31,21 @@ struct HealthMonitor: Sendable {
   }
 
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {
+    if case .programFailed(let id, let failure, let output) = event, task.finish(id, &context) {
+      record(failure, output: output, at: context.now)
+    }
     guard case .finished(let id, let failure) = event, task.finish(id, &context) else { return }
     record(failure, at: context.now)
   }
 
   mutating func cancel(_ context: inout HostingContext) { task.cancel(&context) }
 
-  private mutating func record(_ failure: String?, at now: Instant) {
+  private mutating func record(_ failure: String?, output: String = "", at now: Instant) {
     consecutiveFailures = failure == nil ? 0 : consecutiveFailures + 1
     if let failure, tracker.health == nil, now < graceEnd {
       health = ServiceHealth(.unknown, "the service is starting: \(failure)")
     } else {
-      health = tracker.record(failure)
+      health = tracker.record(failure, output: output)
     }
   }
 }

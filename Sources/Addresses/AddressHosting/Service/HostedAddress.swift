@@ -36,7 +36,7 @@ struct HostedAddress: Sendable {
   let settings: ServiceAddressHost.Settings
   var guarded: GuardedAddresses?
   var unit: ManagedUnit?
-  private var check = ServiceCheck()
+  private var check = ServiceCheckList()
   private var probe: AddressProbe
   var balancers: AddressBalancers
   var hooks: AddressHooks

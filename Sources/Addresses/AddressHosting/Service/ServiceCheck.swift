@@ -1,10 +1,10 @@
 internal import ClientProtocol
 internal import Determinism
 
-/// Decides when an address's health check runs on this host.
+/// Decides when one of an address's health checks runs on this host.
 ///
-/// A managed unit runs only on the holder, so its network check does too, and starts afresh with
-/// the unit. Every other check runs on every node.
+/// A managed unit runs only on the holder, so its network and process checks do too, and start
+/// afresh with the unit. Every other check runs on every node.
 struct ServiceCheck: Sendable {
   /// What the runs of a unit have shown since this process learned the check's definition.
   private struct History: Sendable {
@@ -18,6 +18,8 @@ struct ServiceCheck: Sendable {
   private var restartAt: Instant?
   private var monitor: HealthMonitor?
   private var followsUnit = false
+
+  var probe: HealthCheck.Probe? { history.check?.probe }
 
   /// Nil while no check runs.
   var health: ServiceHealth? {
@@ -38,12 +40,12 @@ struct ServiceCheck: Sendable {
 
   /// - Parameter unitRuns: false while the unit is stopped, starting or restarting.
   mutating func reconcile(
-    _ service: ServiceAddress?, unitRuns: Bool, _ context: inout HostingContext
+    _ check: HealthCheck?, of service: ServiceAddress?, unitRuns: Bool,
+    _ context: inout HostingContext
   ) {
-    followsUnit = service?.options.unit != nil
-    if case .program = service?.check?.probe { followsUnit = false }
-    if service?.check != history.check { history = History(check: service?.check) }
-    let wanted = followsUnit && !unitRuns ? nil : service?.check
+    followsUnit = service?.options.unit != nil && check?.probe.needsRunningService == true
+    if check != history.check { history = History(check: check) }
+    let wanted = followsUnit && !unitRuns ? nil : check
     if wanted != monitor?.check {
       monitor?.cancel(&context)
       let grace = service?.options.startGrace ?? ServiceAddressOptions.defaultStartGrace

@@ -8,13 +8,15 @@ internal import ProcessSupport
 /// blocking.
 package final class HookProcess {
   package enum Outcome: Equatable {
-    case succeeded, failed, timedOut
+    case succeeded, timedOut
+    case failed(ExitStatus)
     case notStarted(reason: String)
   }
 
   /// When the process and all its descendants are killed.
   private let deadline: Instant
   private let process: ChildProcess
+  private let output: OutputTail?
   private let loop: any EventLoop
   private var completion: ((Outcome) -> Void)?
 
@@ -25,10 +27,12 @@ package final class HookProcess {
   @discardableResult
   package init(
     _ arguments: [String], environment: [String: String?] = [:], until deadline: Instant,
-    on loop: any EventLoop,
+    output: OutputTail? = nil, on loop: any EventLoop,
     completion: @escaping (Outcome) -> Void
   ) throws(SpawnError) {
-    process = try ChildProcess(launching: ProcessInvocation(arguments, environment: environment))
+    process = try ChildProcess(
+      launching: ProcessInvocation(arguments, environment: environment), output: output)
+    self.output = output
     (self.deadline, self.loop, self.completion) = (deadline, loop, completion)
     poll(after: .milliseconds(1))
   }
@@ -42,12 +46,13 @@ package final class HookProcess {
     loop.schedule(after: delay) { [self] in
       guard let completion else { return }
       let status = process.exitStatus()
+      output?.drain()
       guard status != nil || BootClock.now() >= deadline else {
         return poll(after: min(delay * 2, .milliseconds(8)))
       }
       kill()
       if let error = process.launchError { return completion(.notStarted(reason: "\(error)")) }
-      completion(status.map { $0 == .exited(0) ? .succeeded : .failed } ?? .timedOut)
+      completion(status.map { $0 == .exited(0) ? .succeeded : .failed($0) } ?? .timedOut)
     }
   }
 }

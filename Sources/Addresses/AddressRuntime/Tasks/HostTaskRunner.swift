@@ -8,6 +8,8 @@ internal import LinuxNetwork
 package import Logging
 package import NIOCore
 package import NetworkTypes
+internal import NodeRuntime
+internal import ProcessSupport
 
 /// Runs checks, hooks and lookups for the service addresses. Confined to the node's event loop.
 package final class HostTaskRunner {
@@ -40,7 +42,10 @@ package final class HostTaskRunner {
       self?.onEvent(.finished(id, failure: $0))
     }
     switch task {
-    case .check(.program(let name)): cancellations[id] = run(name, completion: finish)
+    case .check(.program(let name, let arguments)):
+      cancellations[id] = run(name, arguments, as: id, completion: finish)
+    case .check(.process(let name)):
+      ExternalPath("/proc").check(on: loop, { ProcessCheck.failure(name) }, completion: finish)
     case .check(let probe):
       let check = NetworkCheck(completion: finish)
       cancellations[id] = check.cancel
@@ -69,15 +74,27 @@ package final class HostTaskRunner {
   func cancel(_ id: UInt32) { cancellations.removeValue(forKey: id)?() }
 
   /// - Returns: a function that kills the program, or nil if it did not start.
-  private func run(_ name: String, completion: @escaping (String?) -> Void) -> (() -> Void)? {
+  private func run(
+    _ name: String, _ arguments: [String], as id: UInt32, completion: @escaping (String?) -> Void
+  ) -> (() -> Void)? {
     guard let programs else {
       completion("cannot run \(name): addresses.programs is not set on this host")
       return nil
     }
     do throws(SpawnError) {
-      return try HookProcess(["\(programs)/\(name)"], until: .distantFuture, on: loop) {
-        if case .notStarted(let reason) = $0 { return completion(reason) }
-        completion($0 == .succeeded ? nil : "the program failed")
+      let command = ["\(programs)/\(name)"] + arguments
+      let output = OutputTail(lineBytes: Limits.checkOutputBytes)
+      return try HookProcess(command, until: .distantFuture, output: output, on: loop) {
+        [weak self] outcome in
+        switch outcome {
+        case .succeeded: completion(nil)
+        case .timedOut: completion("the program timed out")
+        case .notStarted(let reason): completion(reason)
+        case .failed(let status):
+          self?.cancellations[id] = nil
+          let failure = "the program failed with \(status)"
+          self?.onEvent(.programFailed(id, failure: failure, output: output?.lastLine ?? ""))
+        }
       }.kill
     } catch {
       completion(error.description)

@@ -33,7 +33,7 @@ final class NetworkCheck {
       connect(address, port, path: path, isTLS: false, on: loop)
     case .https(let address, let port, let path):
       connect(address, port, path: path, isTLS: true, on: loop)
-    case .program: preconditionFailure("NetworkCheck: \(probe) needs no network")
+    case .program, .process: preconditionFailure("NetworkCheck: \(probe) needs no network")
     }
   }
 

@@ -12,11 +12,12 @@ package struct DiagnosticReport {
     "/v1/status/addresses", "/metrics",
   ]
 
-  /// Text that precedes a key, a key prefix or a backend check's path, which must be redacted.
-  /// Prefixes and check paths of backends appear only in the status of release 0.4.0.
+  /// Text that precedes a key, a key prefix, a backend check's path, or a check program's command
+  /// or output, which must be redacted. Prefixes and check paths of backends appear only in the
+  /// status of release 0.4.0.
   private static let redactionMarkers = [
     #""backend_prefix":""#, #""backend_check":"/"#, #""the key "#, #"{prefix=""#, #"{prefix_b64=""#,
-    "reports that '", "the largest prefix is '",
+    "reports that '", "the largest prefix is '", #""program:"#, #""output":""#,
   ]
 
   private var lines: [String]

@@ -41,7 +41,7 @@ package struct DefinitionWarnings {
     let eligible = list.nodes.filter { named.isEmpty || named.contains($0.id) }
     let problems = eligible.compactMap { node in
       node.health.first { $0.address == address && [.failing, .unable].contains($0.state) }
-        .map { "node \(node.id.number): \($0.remark)" }
+        .map { "node \(node.id.number): \($0.explanation)" }
     }
     let absent = named.filter { node in
       known.contains(node) && !list.nodes.contains { $0.id == node && $0.sinceLastReport != nil }
@@ -89,7 +89,8 @@ package struct DefinitionWarnings {
     async throws -> ServiceAddressList
   {
     let reportedLate = all.filter {
-      $0.check?.hasPrefix("program:") == true || !$0.balancers.isEmpty
+      ([$0.check ?? ""] + $0.extraChecks).contains { $0.hasPrefix("program:") }
+        || !$0.balancers.isEmpty
     }
     var awaited = Set(reportedLate.map(\.address))
     let deadline = ContinuousClock.now + Limits.firstCheckWait

@@ -32,9 +32,12 @@ struct child_launch {
 
 /// Like `child_start` for a child that is no daemon and reads from /dev/null. The caller reaps it,
 /// even if exec fails. Call this on a new thread, which loses its descriptors. If `is_silent`, the
-/// child's output goes to /dev/null too.
+/// child's output goes to /dev/null too, unless the plan's output is from `child_open_output`.
 int child_start_announced(const struct child_plan *plan, bool is_silent,
                           struct child_launch *launch);
+
+/// Returns the nonblocking read end of a pipe for `child_start_announced`, or -1.
+int child_open_output(void);
 
 /// Kills a child of `child_start` and all its descendants, and reaps it. Blocks for a few
 /// milliseconds at most, even if a process is stuck in the kernel.

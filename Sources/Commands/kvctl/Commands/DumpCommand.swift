@@ -26,8 +26,8 @@ struct DumpCommand: AsyncParsableCommand {
     try printer.flush()
     if cluster.isRestricted {
       Terminal.printError(
-        "roles, users, quotas and the paths of health checks are left out: reading them needs the "
-          + "role root")
+        "roles, users, quotas and the paths and arguments of health checks are left out: reading "
+          + "them needs the role root")
     }
   }
 }

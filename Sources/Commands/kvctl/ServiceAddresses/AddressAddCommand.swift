@@ -11,9 +11,10 @@ struct AddressAddCommand: AsyncParsableCommand {
       keeps the address on the Raft leader. "follow" assigns it only to a node where the health \
       check passes.
 
-      Each node runs the health check against its own host: http(s)://127.0.0.1:8080/health, \
-      tcp://127.0.0.1:5432, or program:NAME for a program in its addresses.programs directory. \
-      With --unit, a network check runs only on the holder.
+      Each node runs the health checks against its own host, and all must pass: \
+      http(s)://127.0.0.1:8080/health, tcp://127.0.0.1:5432, process:NAME for a running process, \
+      or program:NAME for a program in its addresses.programs directory. Arguments may follow \
+      NAME; no shell reads them. With --unit, a network or process check runs only on the holder.
 
       A hook is a program in the addresses.programs directory. It runs as NAME claim|release \
       ADDRESS SERVICE after the address is added or removed.
@@ -23,6 +24,8 @@ struct AddressAddCommand: AsyncParsableCommand {
       Examples:
         kvctl address add 10.0.0.50 --name web --unit haproxy.service
         kvctl address add 10.0.0.50 --name web --check tcp://127.0.0.1:80
+        kvctl address add 10.0.0.50 --name web --check process:nginx \\
+          --check 'program:disk-free /var 10'
         kvctl address add 10.0.0.51 --name db --policy follow \\
           --check http://127.0.0.1:8008/primary
       """)
@@ -46,8 +49,8 @@ struct AddressSetCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "set", abstract: "Change individual options of a service address.",
     discussion: """
-      All other options stay as they are. Changing --group or --stop-timeout does not interrupt \
-      the service.
+      All other options stay as they are. --check replaces all checks. Changing --group or \
+      --stop-timeout does not interrupt the service.
 
       Examples:
         kvctl address set web --failback 30s

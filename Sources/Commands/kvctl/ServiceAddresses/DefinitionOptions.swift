@@ -10,7 +10,7 @@ protocol OptionFields: Sendable {
 
 enum AddressFields: OptionFields {
   typealias Record = ServiceAddressDefinition
-  static func includes(_ key: String) -> Bool { key != "address" }
+  static func includes(_ key: String) -> Bool { !["address", "extra_checks"].contains(key) }
 }
 
 /// The service address settings that `balancer add` and `balancer set` also accept.
@@ -37,6 +37,8 @@ struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflect
   }
 
   private var values: [(key: String, text: String)] = []
+  /// The values of `--check`, the only option that may be repeated.
+  private var checks: [String] = []
 
   private static var fields: [DefinitionField<Fields.Record>] {
     Fields.Record.fields.filter { Fields.includes($0.key) }
@@ -48,6 +50,10 @@ struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflect
     let container = try decoder.container(keyedBy: Key.self)
     for field in Self.fields {
       let key = Key(stringValue: field.key)
+      guard field.key != "check" else {
+        checks = try container.decode(Option<[String]>.self, forKey: key).wrappedValue
+        continue
+      }
       let text =
         field.kind == .flag
         ? try container.decode(Flag<Bool>.self, forKey: key).wrappedValue ? "true" : nil
@@ -61,6 +67,10 @@ struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflect
   }
 
   func validate() throws {
+    guard checks.dropFirst().count <= ServiceAddressOptions.maxExtraProbes else {
+      throw ValidationError(
+        "--check may be given at most \(ServiceAddressOptions.maxExtraProbes + 1) times")
+    }
     for field in Self.fields where field.kind == .number && !field.isList {
       for (key, text) in values where key == field.key && UInt64(text) == nil {
         throw ValidationError("--\(field.optionName): '\(text)' is not a whole number")
@@ -80,6 +90,10 @@ struct DefinitionOptions<Fields: OptionFields>: ParsableArguments, CustomReflect
   }
 
   func apply(to record: inout Fields.Record) throws {
+    if let first = checks.first {
+      try record.set("check", text: first)
+      try record.set("extra_checks", items: Array(checks.dropFirst()))
+    }
     for (key, text) in values {
       if key == "nodes", let ids = try NodeIDListParser.parse(text, option: "--nodes") {
         try record.set(key, items: ids.map { "\($0)" })
@@ -96,6 +110,10 @@ extension DefinitionField {
 
   fileprivate var declaration: Any {
     let name = NameSpecification.customLong(optionName)
+    guard key != "check" else {
+      let text = ArgumentHelp(help + " Repeat it for several checks.", valueName: "value")
+      return Option<[String]>(wrappedValue: [], name: name, help: text)
+    }
     let value: String
     switch kind {
     case .flag: return Flag<Bool>(wrappedValue: false, name: name, help: ArgumentHelp(help))

@@ -73,7 +73,7 @@ extension ServiceAddressList {
 
   private static func state(of node: Node, for address: Address) -> String {
     let health = node.health.first { $0.address == address.address }
-    let note = health.map { $0.remark.isEmpty ? "" : " (\($0.remark))" } ?? ""
+    let note = health.map { $0.remark.isEmpty ? "" : " (\($0.explanation))" } ?? ""
     return (node.isDrained ? "drained" : health?.state?.rawValue ?? "not reported yet") + note
   }
 

@@ -260,7 +260,8 @@ struct ServiceAddressController: Sendable {
       holder.reportSoon(at: node.now)
     }
     let applied = node.store.appliedIndex
-    guard let report = holder.takeDueReport(applied: applied, at: node.now) else { return }
+    guard var report = holder.takeDueReport(applied: applied, at: node.now) else { return }
+    if node.store.level < .extendedChecks { report.health = report.health.withoutOutput }
     let call = ClientCall(
       .services(.report(report)),
       timeoutMilliseconds: UInt32(

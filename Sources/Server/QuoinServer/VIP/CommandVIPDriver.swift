@@ -207,7 +207,7 @@ final class CommandVIPDriver: VIPDriver {
     do throws(SpawnError) {
       try HookProcess([program] + arguments, until: deadline, on: loop) { [log, program] outcome in
         if case .notStarted(let reason) = outcome { log.error("\(reason)") }
-        if outcome == .failed {
+        if case .failed = outcome {
           log.error(
             """
             \(program) release failed: this host may still have the VIP; check with ip address \
