@@ -355,7 +355,8 @@ let testTargets: [Target] = [
   tests("Tests/JSONTextTests", ["Determinism", "JSONText"]),
   tests("Tests/ClientProtocolTests", base + ["ClientProtocol", "ClusterHealth"]),
   tests("Tests/AddressDefinitionTests", base + ["AddressDefinition"]),
-  tests("Tests/ClusterManifestTests", base + ["ClusterManifest"]),
+  tests(
+    "Tests/ClusterManifestTests", base + ["AddressDefinition", "AdminSupport", "ClusterManifest"]),
   tests("Tests/RaftCoreTests", base + ["RaftCore"]),
   tests("Tests/WriteAheadLogTests", base + ["EntryFormat", "SimulatedStorage", "WriteAheadLog"]),
   tests(
@@ -365,7 +366,9 @@ let testTargets: [Target] = [
   tests("Tests/NetworkTypesTests", ["Determinism", "NetworkTypes"]),
   tests(
     "Tests/AddressOwnershipTests", base + ["NetworkTypes", "ClientProtocol", "AddressOwnership"]),
-  tests("Tests/ClientServicesTests", base + ["ClientProtocol", "ClientServices", "KeyValueStore"]),
+  tests(
+    "Tests/ClientServicesTests",
+    base + ["ClientProtocol", "ClientServices", "KeyValueStore", "NetworkTypes"]),
   tests("Tests/GuardProtocolTests", base + ["NetworkTypes", "GuardProtocol"]),
   tests("Tests/ChildProcessesTests", ["ChildProcesses"]),
   tests("Tests/DurableFilesTests", ["DurableFiles"]),
@@ -507,6 +510,7 @@ let testableTargets: [Target] =
       base + [
         "Certificates", "ClientProtocol", "EtcdAPI", "GuardProtocol", "HTTPAPI", "JSONText",
         "KeyValueStore", "LinuxNetwork", "PeerProtocol", "ServedStore", "WriteAheadLog",
+        "AdminSupport", "ClusterManifest",
       ], external: nio + embedded),
     .testTarget(
       name: "FuzzCorpusTests", dependencies: ["FuzzTargets"], exclude: ["Corpus"],

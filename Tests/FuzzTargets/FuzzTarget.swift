@@ -1,7 +1,7 @@
 /// A parser under coverage-guided fuzzing. No input may trap it, and each target checks a further
 /// property with `precondition`, because libFuzzer notices only a crash.
 package enum FuzzTarget: String, CaseIterable, Sendable {
-  case http, json, protobuf, grpc, peer, netlink, record, command, snapshot, token
+  case http, json, protobuf, grpc, peer, netlink, record, command, snapshot, token, keepalived
   case guardProtocol = "guard"
 
   package func run(_ input: [UInt8]) {
@@ -17,6 +17,7 @@ package enum FuzzTarget: String, CaseIterable, Sendable {
     case .command: Self.command(input)
     case .snapshot: Self.snapshot(input)
     case .token: Self.token(input)
+    case .keepalived: Self.keepalived(input)
     }
   }
 

@@ -9,7 +9,8 @@ root=$(cd -- "$(dirname -- "$(realpath -- "${BASH_SOURCE[0]}")")/../.." && pwd)
 packages=(git liblz4-dev zlib1g-dev libnghttp2-dev libyaml-dev libjemalloc-dev)
 # Optional packages for tests that use real networks, skewed clocks or etcdctl. Without them, those
 # tests are reported as skipped.
-lab_packages=(iproute2 nftables iptables libfaketime etcd-client curl jq openssl strace xz-utils)
+lab_packages=(iproute2 nftables iptables libfaketime etcd-client curl jq openssl strace xz-utils
+  keepalived)
 # Optional packages for the instruction-count check, which is skipped without them.
 count_packages=(valgrind binutils)
 

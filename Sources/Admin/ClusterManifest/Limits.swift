@@ -17,4 +17,16 @@ enum Limits {
   /// The number of user and role changes per command when filling a `ScratchStore`. They are
   /// batched because each command rehashes the whole table.
   static let authChangesPerCommand = 500
+  /// The text of a keepalived.conf, counting every include and substitution, which can multiply it.
+  static let keepalivedBytes = 4 << 20
+  /// The lines of a keepalived.conf that are not blank: enough for thousands of real servers.
+  static let keepalivedLines = 100_000
+  /// keepalived's own limit is 1,024 bytes. Substituting parameters takes quadratic time.
+  static let keepalivedLineBytes = 4096
+  /// The files that one keepalived.conf may include, and its include lines.
+  static let includes = 1000
+  /// The braces and wildcards in an include's pattern, each of which multiplies the work.
+  static let includeWildcards = 6
+  /// The virtual servers that are translated: as many as a cluster can have balancers.
+  static let virtualServers = 4096
 }

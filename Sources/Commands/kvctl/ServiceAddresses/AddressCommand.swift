@@ -17,7 +17,7 @@ struct AddressCommand: AsyncParsableCommand {
     subcommands: [
       List.self, AddressAddCommand.self, AddressSetCommand.self, Remove.self, Move.self,
       AddressPinCommand.self, AddressUnpinCommand.self, AddressHistoryCommand.self,
-      AddressEnableCommand.self,
+      AddressEnableCommand.self, AddressTranslateCommand.self,
     ], defaultSubcommand: List.self)
 
   static var nameHelp: ArgumentHelp { "IP address, or an unambiguous service or balancer name." }

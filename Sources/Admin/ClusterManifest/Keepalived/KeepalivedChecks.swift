@@ -1,0 +1,113 @@
+internal import AddressDefinition
+internal import ClientProtocol
+
+/// Translates the scripts and processes that the instances of one address track.
+struct KeepalivedChecks {
+  /// Programs that run whatever their arguments say. In addresses.programs, one of them would let
+  /// the cluster's administrators run any command on the host, so no translation may name it.
+  private static let interpreters =
+    "sh bash dash ash ksh zsh csh tcsh fish busybox python pypy perl ruby node nodejs deno php lua "
+    + "luajit tclsh expect Rscript java pwsh awk gawk sed env sudo su runuser timeout "
+    + "xargs find nohup nice flock chroot nsenter ssh docker podman kubectl"
+
+  private let blocks: [[String]: KeepalivedStatement]
+
+  init(blocks: [[String]: KeepalivedStatement]) { self.blocks = blocks }
+
+  func add(trackedBy source: KeepalivedStatement, to address: inout ServiceAddressDefinition) {
+    for (list, kind) in [("track_script", "vrrp_script"), ("track_process", "vrrp_track_process")] {
+      for entry in source.entries(list) {
+        guard let block = blocks[[kind, entry.use(0) ?? ""]] else {
+          entry.skip("there is no \(kind) with this name")
+          continue
+        }
+        add(block, entry: entry, to: &address)
+      }
+    }
+  }
+
+  private func add(
+    _ block: KeepalivedStatement, entry: KeepalivedStatement,
+    to address: inout ServiceAddressDefinition
+  ) {
+    let weight = entry.words.contains("weight") ? entry : block.setting("weight")
+    guard weight?.words.contains("reverse") != true else {
+      return entry.skip("a check cannot be reversed, so the address does not get this one")
+    }
+    guard let check = Self.check(of: block) else {
+      return entry.skip("the address does not get this check")
+    }
+    block.use(1)
+    block.setting("weight")?.use(1)
+    if weight === entry { entry.use(2) }
+    let isFirst = address.check == nil
+    guard
+      ([address.check] + address.extraChecks).contains(check)
+        || address.attempt(
+          entry, { if isFirst { $0.check = check } else { $0.extraChecks += [check] } })
+    else { return }
+    entry.note(
+      weight?.words.last ?? "0" == "0"
+        ? "if it fails on every node, one keeps the address; policy: follow would release it"
+        : "a check has no weight: the address moves whenever it fails and another node passes")
+    // keepalived's defaults. A script's timeout is its interval.
+    let interval = block.setting("interval")?.seconds ?? "1s"
+    var timed = address
+    timed.attempt(block) {
+      try $0.set("interval", text: interval)
+      try $0.set("timeout", text: block.setting("timeout")?.seconds ?? interval)
+      for key in ["rise", "fall"] { try $0.set(key, text: block.setting(key)?.use(1) ?? "1") }
+    }
+    if isFirst { address = timed }
+    guard timed != address else { return }
+    address.interval = max(address.interval ?? .seconds(1), timed.interval ?? .seconds(1))
+    address.timeout = max(address.timeout ?? .seconds(1), timed.timeout ?? .seconds(1))
+    address.rise = max(address.rise ?? 1, timed.rise ?? 1)
+    address.fall = max(address.fall ?? 1, timed.fall ?? 1)
+    block.note("the address's checks share the largest interval, timeout, rise and fall")
+  }
+
+  private static func check(of block: KeepalivedStatement) -> String? {
+    guard let line = block.setting(block.keyword == "vrrp_script" ? "script" : "process"),
+      let command = line.use(1)
+    else { return nil }
+    let check = line.keyword == "script" ? check(running: command, line) : "process:" + command
+    if let probe = check.flatMap({ HealthCheck.Probe($0) }) { return probe.description }
+    block.skip(
+      line.keyword == "process"
+        ? "a process check needs a name, without a path or spaces"
+        : "it needs a shell or a system program; use a tcp, http or process check, or write a "
+          + "script that runs this one fixed command")
+    return nil
+  }
+
+  private static func check(running command: String, _ line: KeepalivedStatement) -> String? {
+    func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
+    guard !command.contains("\\"), !command.contains("\u{FFFD}"),
+      var words = CommandWords.split(command[...]), let first = words.first
+    else { return nil }
+    // `bash /path/script` needs no interpreter once the script is executable.
+    let isWrapped = ["sh", "bash"].contains(name(first)) && words.dropFirst().first?.first == "/"
+    if isWrapped { words.removeFirst() }
+    let (path, program, arguments) = (words[0], name(words[0]), words.dropFirst())
+    if let last = arguments.last, ServiceAddress.isName(last), !last.hasPrefix("-"),
+      ["killall -0", "pidof", "pidof -s", "pgrep -x", "pkill -0 -x", "pgrep", "pkill -0"]
+        .contains(([program] + arguments.dropLast()).joined(separator: " "))
+    {
+      line.note("it becomes a check for a process with exactly this name")
+      return "process:" + last
+    }
+    let stem = program.prefix { !$0.isNumber && $0 != "." }
+    guard path.hasPrefix("/"), !path.contains("/../"),
+      !["/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/"].contains(where: path.hasPrefix),
+      program.hasSuffix(".sh") || !interpreters.split(separator: " ").contains(stem),
+      let probe = HealthCheck.Probe(
+        "program:" + ([program] + arguments).map(CommandWords.quoted).joined(separator: " "))
+    else { return nil }
+    line.note(
+      "copy \(path) into addresses.programs (/etc/quoin/programs) on each host"
+        + (isWrapped ? ", executable and with a #! line" : "") + "; it will run without privileges",
+      .action)
+    return probe.description
+  }
+}
