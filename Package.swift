@@ -282,7 +282,7 @@ let ioTargets: [Target] = [
   executable(
     "Sources/Commands/kvctl",
     base + [
-      "ClusterManifest", "AdminSupport", "Backups", "Certificates", "ChildProcesses",
+      "AdminJSON", "ClusterManifest", "AdminSupport", "Backups", "Certificates", "ChildProcesses",
       "ClientProtocol", "Benchmark", "CommandOutput",
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
       "KeyValueClient", "KeyValueStore", "ProcessSupport", "LinuxNetwork", "NetworkTypes",

@@ -141,7 +141,7 @@ struct BinaryEncodingTests {
   }
 
   private func expectRoundTrip<Value: BinaryCoded & Equatable>(_ value: Value) throws {
-    #expect(try Value(decoding: value.encoded()[...]) == value)
+    #expect(try Value(decoding: value.encoded()[...]) == value, "\(value)")
   }
 
   private func expectNoPrefixDecodes<Value: BinaryCoded>(_ value: Value) {

@@ -1,9 +1,13 @@
 import ClientProtocol
+import RaftTypes
 
 extension SampleGenerator {
   mutating func stateQuery() -> StateQuery {
-    pick([
-      .lease(lease(), keysAfter: bytes()), .leases(after: lease()),
+    var history = KeyHistoryQuery(range: .prefix(bytes()), limit: 20)
+    (history.revision, history.after) = (flag() ? revision() : nil, bytes())
+    return pick([
+      .history(history),
+      .lease(lease(), keysAfter: bytes()), .leases(after: LeaseID(max(1, number()))),
       .operation(bytes(), sentAgo: number()), .auth(user: "ann"), .auth(role: "web"),
       .keys(array(upTo: 4) { $0.bytes() }),
     ])
@@ -16,7 +20,15 @@ extension SampleGenerator {
         keys: samples.array(upTo: 3) { $0.bytes() })
     }
     let empty = LeaseView(id: lease(), timeToLive: number(), left: number())
+    var history = KeyHistoryPage()
+    (history.more, history.isPartial, history.compacted) = (flag(), flag(), revision())
+    for item in page().items {
+      let author = pick([RevisionAuthor.unknown, .leaseExpiry, .user("ann", isRemoved: flag())])
+      let time = flag() ? LogTime(milliseconds: number()) : nil
+      history.entries.append(KeyHistoryEntry(item, time: time, author: author))
+    }
     return pick([
+      .history(history),
       .leases(leases, more: flag()), .lease(leases.first ?? empty, more: flag()), .keys(page()),
       .operation(.applied(revision())),
       .operation(pick([.notApplied, .unknown, .forgotten])),

@@ -52,6 +52,10 @@ extension APIScenario {
     #expect(try await waiting.complete().json.value.text == "changed")
     #expect(try await events.next().revision.int == changed)
     #expect(try await http.send("GET", "/v1/kv/\(key)?raw").text == "changed")
+    let history = try await http.call("GET", "/v1/history?key=\(key)&limit=1")
+    #expect(history.changes[0].mod_revision.int == changed && history.more.isTrue)
+    let older = try await http.call("GET", "/v1/history?key=\(key)&cursor=\(history.cursor.text)")
+    #expect(older.changes[0].mod_revision.int == revision)
     let moment = try await http.call("GET", "/v1/moment?written=\(changed)")
     #expect(abs(Double(moment.time_ms.int) / 1000 - Date().timeIntervalSince1970) < 600)
   }
@@ -314,6 +318,10 @@ extension APIScenario {
       let found = events.filter { $0.keys[0].text == key }
       #expect(found.map { "\($0.user.text) \($0.outcome.text)" } == ["app \(outcome)"])
     }
+    let written = try await http.call("GET", "/v1/history?key=\(key)").changes[0]
+    let line = events.first { $0.keys[0].text == key }
+    #expect(written.user.text == "app" && line?.revision.int == written.mod_revision.int)
+    #expect(events.allSatisfy { $0.user.text != "app" || $0.address.text.hasPrefix("127.") })
     for secret in ["s3cret", session, try #require(http.token), try #require(rootHTTP.token)] {
       let isLogged = text.contains(secret)
       #expect(!isLogged, "the audit log contains \(secret)")

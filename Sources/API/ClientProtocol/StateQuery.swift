@@ -15,6 +15,7 @@ package enum StateQuery: Hashable, Sendable {
   case revision(at: LogTime)
   /// The time at which the given revision was written.
   case writing(of: Revision)
+  case history(KeyHistoryQuery)
   /// All users, roles and permissions.
   case usersAndRoles
   /// Like `usersAndRoles`, but lists at most the named user and the named role.
@@ -32,6 +33,7 @@ public enum StateQueryResult: Hashable, Sendable {
   case keys(RangeResult)
   /// A revision and its write time, or nil if that is no longer recorded.
   case moment(RevisionTimestamp?)
+  case history(KeyHistoryPage)
   case auth(AuthView)
 }
 
@@ -57,12 +59,14 @@ extension StateQuery {
     static let writeTime: UInt8 = 6
     static let permissions: UInt8 = 7
     static let auth: UInt8 = 8
+    static let history: UInt8 = 9
   }
 
   var encodedSize: Int {
     switch self {
     case .leases, .revision, .writing, .usersAndRoles: 9
     case .auth(let user, let role): 11 + (user?.utf8.count ?? 0) + (role?.utf8.count ?? 0)
+    case .history(let query): 1 + query.encodedSize
     case .lease(_, let key): 13 + key.count
     case .operation(let name, _): 13 + name.count
     case .keys(let keys): keys.reduce(5) { $0 + 4 + $1.count }
@@ -92,6 +96,9 @@ extension StateQuery {
     case .writing(let revision):
       writer.write(WireTag.writeTime)
       writer.write(revision.number)
+    case .history(let query):
+      writer.write(WireTag.history)
+      query.write(to: &writer)
     case .usersAndRoles: writer.write(WireTag.permissions)
     case .auth(let user, let role):
       writer.write(WireTag.auth)
@@ -119,6 +126,7 @@ extension StateQuery {
       self = .keys(keys)
     case WireTag.revision: self = .revision(at: LogTime(milliseconds: try reader.readUInt64()))
     case WireTag.writeTime: self = .writing(of: Revision(try reader.readUInt64()))
+    case WireTag.history: self = .history(try KeyHistoryQuery(from: &reader))
     case WireTag.permissions: self = .usersAndRoles
     case WireTag.auth:
       let user = try reader.readBool() ? try reader.readText(limit: Limits.userName) : nil
@@ -137,6 +145,7 @@ extension StateQueryResult {
     static let keys: UInt8 = 4
     static let timestamp: UInt8 = 5
     static let permissions: UInt8 = 6
+    static let history: UInt8 = 7
   }
 
   var encodedSize: Int {
@@ -146,6 +155,7 @@ extension StateQueryResult {
     case .operation: 10
     case .keys(let found): 1 + found.encodedSize
     case .moment: 18
+    case .history(let page): 1 + page.encodedSize
     case .auth(let permissions): 1 + permissions.encodedSize
     }
   }
@@ -173,6 +183,9 @@ extension StateQueryResult {
         $0.write($1.revision.number)
         $0.write($1.time.milliseconds)
       }
+    case .history(let page):
+      writer.write(WireTag.history)
+      page.write(to: &writer)
     case .auth(let permissions):
       writer.write(WireTag.permissions)
       permissions.write(to: &writer)
@@ -195,6 +208,7 @@ extension StateQueryResult {
     case WireTag.operation: self = .operation(try IdempotentWriteStatus(from: &reader))
     case WireTag.keys: self = .keys(try RangeResult(from: &reader))
     case WireTag.permissions: self = .auth(try AuthView(from: &reader))
+    case WireTag.history: self = .history(try KeyHistoryPage(from: &reader))
     case WireTag.timestamp:
       guard try reader.readBool() else {
         self = .moment(nil)

@@ -1,5 +1,7 @@
 /// The client's size limits and timeouts.
 enum Limits {
+  /// The changes per request for a key's history, equal to the server's default page size.
+  static let historyPage = 1000
   /// How often a pending leadership transfer is checked: about as long as one takes.
   static let transferPollInterval = Duration.milliseconds(50)
   /// Maximum size of a reply body, so that a broken server cannot exhaust the client's memory. A

@@ -12,6 +12,8 @@ package struct BackgroundKVStoreJob: Sendable {
     case range(RequestID, RangeQuery)
     /// A read-only transaction. Completes with `ReplicaInput.scanned`.
     case transaction(RequestID, Transaction)
+    /// A page of key history. Completes with `ReplicaInput.scanned`.
+    case history(RequestID, KeyHistoryQuery, Caller?)
     /// A history search for a watch. Completes with `ReplicaInput.changesFound`.
     case changes(UInt64, after: WatchPosition, WatchQuery)
     /// Applies a large entry. Completes with `ReplicaInput.applied`.
@@ -43,6 +45,10 @@ package struct BackgroundKVStoreJob: Sendable {
       }
     case .transaction(let requestID, let transaction):
       return respond(to: requestID, at: now) { .written(view.evaluate(transaction)) }
+    case .history(let requestID, let query, let caller):
+      return respond(to: requestID, at: now) { () throws(StoreRejection) in
+        .found(.history(try view.history(query, for: caller)))
+      }
     case .changes(let tag, let position, let query):
       return .changesFound(
         tag, Result { () throws(StoreRejection) in try view.changes(after: position, query) })

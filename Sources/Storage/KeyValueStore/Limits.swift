@@ -92,6 +92,12 @@ enum Limits {
   /// The maximum number of entries in the table that maps times to revisions. An entry takes 16
   /// bytes. At one entry per second, the table covers more than a day.
   static let timestamps = 100_000
+  /// The revisions per block of `RevisionAuthorTable`. A write after a view was taken copies one
+  /// block of 2 KiB, and a block's overhead adds a tenth of a byte per revision.
+  static let authorBlockRevisions: UInt64 = 1024
+  /// A history search that has found too little in this many revisions reads all the rest at once.
+  /// It bounds the search to four passes.
+  static let historySearchWindow: UInt64 = 32_768
   /// The maximum length of an idempotency key or a lock name.
   static let nameBytes = 1024
   /// After a restore, `Store.resume` sets the revision to the Unix time multiplied by this value.

@@ -221,7 +221,11 @@ public struct Store: Sendable {
           operation, at: contents.appliedIndex, time: contents.appliedTime))
     case .auth(let changes):
       let time = contents.appliedTime.milliseconds
-      return result(contents.auth.apply(changes, uniqueID: contents.uniqueID, time: time))
+      let outcome = contents.auth.apply(changes, uniqueID: contents.uniqueID, time: time)
+      for case .removeUser(let name) in changes where outcome == .authChanged {
+        contents.authors.markRemoved(name, at: contents.revision)
+      }
+      return result(outcome)
     case .quota(let quota): return execute(quota)
     case .settle(let name, let sentAgo): return resolve(name, sentAgo: sentAgo, for: user)
     }

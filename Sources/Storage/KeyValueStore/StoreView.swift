@@ -25,6 +25,7 @@ public struct StoreView: Sendable {
   var leases = LeaseTable()
   var idempotency = IdempotencyTable()
   var timestamps = RevisionTimeTable()
+  var authors = RevisionAuthorTable()
   var services = ServiceAddressTable()
   var auth = AuthTable()
   var quotas = QuotaTable()

@@ -112,6 +112,10 @@ extension AccessProbe {
     return probes + [
       .init("GET /openapi.json", for: .users),
       .init("GET /v1/cluster", for: .users).with("Accept", "text/event-stream"),
+      .init("GET /v1/history", for: [.reader, .writer]),
+      .init("GET /v1/history?prefix=vault/", for: [], reveals: PlantedData.vault),
+      .init("GET /v1/history?key=vault/known", for: [], reveals: PlantedData.vault),
+      .init("GET /v1/history?prefix=shared/", for: [.reader], reveals: PlantedData.shared),
       .init("GET /v1/usage", for: []),
       .init("GET /v1/usage?prefix=vault/", for: [], reveals: PlantedData.vault),
       .init("GET /v1/usage?prefix=shared/", for: [.reader], reveals: PlantedData.shared),

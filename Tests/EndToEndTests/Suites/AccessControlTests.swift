@@ -189,7 +189,7 @@ private struct RouteRequest {
     "POST /v1/cluster/members/{id}/address": ("", #"{"peer":"a:1","client":"a:2"}"#),
     "POST /v1/addresses": ("", #"{"address":"10.9.9.9"}"#),
     "POST /v1/addresses/{address}/move": ("", #"{"to":2}"#), "GET /v1/moment": ("?written=1", ""),
-    "POST /v1/users": ("", #"{"name":"z"}"#),
+    "GET /v1/history": ("?key=x", ""), "POST /v1/users": ("", #"{"name":"z"}"#),
     "POST /v1/users/{name}/password": ("", #"{"password":"z"}"#),
     "POST /v1/users/{name}/grant": ("", #"{"role":"z"}"#),
     "POST /v1/users/{name}/revoke": ("", #"{"role":"z"}"#),

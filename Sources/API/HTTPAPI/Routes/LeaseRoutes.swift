@@ -149,7 +149,7 @@ extension ReplyRenderer {
     switch queryResult {
     case .lease(let lease, let more): response.json.write(lease, moreKeys: more)
     case .operation(let status): response.json.write(status)
-    case .keys, .moment, .auth: throw .unexpectedReply
+    case .keys, .moment, .history, .auth: throw .unexpectedReply
     case .leases(let leases, let more):
       response.json.beginObject()
       response.json.member("more", more)

@@ -3,7 +3,8 @@ internal import BinaryCodec
 /// The route table and request routing.
 enum Routes {
   static let table: [Route] =
-    KeyRoutes.all + RangeRoutes.all + TransactionRoutes.all + WatchRoutes.all + LeaseRoutes.all
+    KeyRoutes.all + RangeRoutes.all + TransactionRoutes.all + WatchRoutes.all
+    + HistoryRoutes.all + LeaseRoutes.all
     + LockRoutes.all + ElectionRoutes.all + WebSessionRoutes.all + ClusterRoutes.all
     + RecoveryEpochRoutes.all
     + MemberRoutes.all + JoinRoutes.all + SnapshotRoutes.all + VIPRoutes.all

@@ -333,6 +333,11 @@ struct ClientRequestCoordinator: Sendable {
       calls.restore(call, as: requestID)
       return scan(requestID, .transaction(requestID, transaction), until: call.deadline, &node)
     }
+    if case .examine(.history(let query), _) = call.call.request {
+      calls.restore(call, as: requestID)
+      let work = BackgroundKVStoreJob.StoreOperation.history(requestID, query, call.call.caller)
+      return scan(requestID, work, until: call.deadline, &node)
+    }
     if case .examine(let request, _) = call.call.request {
       return deliver(node.store.respond(request, for: call.call.caller), to: call.origin, &node)
     }

@@ -21,6 +21,7 @@ extension Store {
       do throws(StoreRejection) { return .found(.keys(try read(keys))) } catch {
         return .failed(ClientError(error))
       }
+    case .history: preconditionFailure("Store: a history is read by a BackgroundKVStoreJob")
     case .usersAndRoles: return .found(.auth(auth(for: caller)))
     case .auth(let user, let role):
       return .found(.auth(authView(for: caller, user: user, role: role)))

@@ -100,6 +100,9 @@ struct Authorizer {
     // leases would be too slow.
     case .leases: try checkRead(.all)
     case .keys(let keys): for key in keys { try checkRead(.key(key)) }
+    // A history leaves out the keys that the caller may not read.
+    case .history(let query):
+      guard reads.contains(where: { $0.overlaps(query.range) }) else { throw .forbidden(.read) }
     // These need no permission, because they return only data that the caller may see.
     case .operation, .auth, .usersAndRoles: break
     case .revision, .writing: break

@@ -58,6 +58,14 @@ struct KeyRangeSet: Sendable {
     return first..<spans.prefixCount { !span.ends(before: $0.low) }
   }
 
+  func overlaps(_ range: KeyRange) -> Bool {
+    let wanted = KeySpan(range)
+    if wanted.isEmpty { return false }
+    return spans[indexes(touching: wanted)].contains {
+      $0.high != wanted.low && $0.low != wanted.high
+    }
+  }
+
   /// The span that holds `key`.
   func span(containing key: Bytes) -> KeySpan? {
     let low = spans.prefixCount { !key.lexicographicallyPrecedes($0.low) }

@@ -66,7 +66,10 @@ extension Store {
 
   private mutating func executeCheckingLock(_ command: Command) -> CommandResult {
     if let lock = command.lock, !contents.isHeld(lock) { return result(.refused(.lockLost)) }
-    return execute(command.operation, for: command.caller?.name)
+    let before = contents.revision
+    let result = execute(command.operation, for: command.caller?.name)
+    if contents.revision != before, level >= .revisionAuthors { recordAuthor(of: command) }
+    return result
   }
 
   mutating func resolve(_ name: Bytes, sentAgo: UInt64, for user: String?) -> CommandResult {

@@ -30,6 +30,7 @@ enum SnapshotTableTag: UInt8, CaseIterable {
   case services = 32
   case legacyCompaction = 33
   case quotas = 34
+  case authors = 35
 
   /// The maximum size in bytes of one snapshot item of this table. Auth items are bounded only by
   /// their 32-bit length field, because a role is encoded as one item and release 0.2.0 did not
@@ -47,6 +48,7 @@ extension FeatureLevel {
   /// The first level at which compaction frees all values that the compacted revision itself
   /// deleted or replaced.
   static let completeCompaction = FeatureLevel(6)
+  static let revisionAuthors = FeatureLevel(7)
 }
 
 extension StoreView {
@@ -69,6 +71,7 @@ extension StoreView {
     var all = legacy + middle + (level > FeatureLevel(2) ? [auth, services] : [services])
     if let legacyCompaction { all.append(legacyCompaction) }
     if !quotas.isEmpty { all.append(quotas) }
+    if authors.itemCount > 0 { all.append(authors) }
     return all
   }
 
@@ -119,6 +122,10 @@ extension StoreView {
       try Self.check(version, of: QuotaTable.self)
       guard level >= .quotas else { throw .inconsistent("quotas need a higher feature level") }
       try quotas.restoreItem(from: &reader)
+    case .authors:
+      try Self.check(version, of: RevisionAuthorTable.self)
+      guard level >= .revisionAuthors else { throw .inconsistent("authors need a higher level") }
+      try authors.restoreItem(from: &reader, newest: revision)
     }
   }
 
@@ -129,7 +136,9 @@ extension StoreView {
     case .auth: auth.rehash()
     case .services: services.rehash()
     case .quotas: quotas.reindex()
-    case .sessions, .addresses, .deletions, .leases, .operations, .moments, .legacyCompaction: break
+    case .sessions, .addresses, .deletions, .leases, .operations, .moments, .legacyCompaction,
+      .authors:
+      break
     }
   }
 

@@ -15,13 +15,17 @@ extension Store {
 
   /// The second in which `revision` was written. Nil if that is no longer known or the revision is
   /// in the future.
-  public func moment(of revision: Revision) -> RevisionTimestamp? {
-    guard revision <= contents.revision else { return nil }
-    if let known = contents.timestamps.timestamp(of: revision) {
+  public func moment(of revision: Revision) -> RevisionTimestamp? { contents.moment(of: revision) }
+}
+
+extension StoreView {
+  func moment(of revision: Revision) -> RevisionTimestamp? {
+    guard revision <= self.revision else { return nil }
+    if let known = timestamps.timestamp(of: revision) {
       return RevisionTimestamp(revision: revision, time: LogTime(milliseconds: known.second * 1000))
     }
-    guard revision.number > contents.timestamps.newestRevision else { return nil }
-    let second = contents.appliedTime.milliseconds / 1000
+    guard revision.number > timestamps.newestRevision else { return nil }
+    let second = appliedTime.milliseconds / 1000
     return RevisionTimestamp(revision: revision, time: LogTime(milliseconds: second * 1000))
   }
 }

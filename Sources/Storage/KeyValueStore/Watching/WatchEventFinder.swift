@@ -146,7 +146,7 @@ struct WatchEventFinder {
 }
 
 extension VersionRecord {
-  fileprivate func follows(_ other: Bytes) -> Bool {
+  func follows(_ other: Bytes) -> Bool {
     other.withUnsafeBytes { KeyOrder.compare(key, $0) > 0 }
   }
 }

@@ -39,6 +39,8 @@ extension Store {
       return result(.refused(.compacted(oldest: contents.oldestRevision)))
     }
     contents.compacted = revision
+    // Only here, and not in a restore's revision jump, so that restored keys keep their authors.
+    contents.authors.compact(to: revision)
     return result(.compacted)
   }
 
