@@ -15,6 +15,8 @@
 @_exported public import enum ClientProtocol.Consistency
 @_exported public import struct ClientProtocol.Delete
 @_exported public import struct ClientProtocol.KeyEvent
+@_exported public import struct ClientProtocol.KeyHistoryEntry
+@_exported public import struct ClientProtocol.KeyHistoryPage
 @_exported public import struct ClientProtocol.KeyRange
 @_exported public import struct ClientProtocol.KeyValue
 @_exported public import struct ClientProtocol.LeaderHint
@@ -28,6 +30,7 @@
 @_exported public import struct ClientProtocol.RangeQuery
 @_exported public import struct ClientProtocol.RangeResult
 @_exported public import struct ClientProtocol.Revision
+@_exported public import enum ClientProtocol.RevisionAuthor
 @_exported public import struct ClientProtocol.RevisionEvents
 @_exported public import struct ClientProtocol.RoleView
 @_exported public import struct ClientProtocol.Transaction

@@ -15,6 +15,8 @@ extension ClientReply {
         }
       }
     case .found(.keys(let found)): found.bufferedBytes
+    case .found(.history(let page)):
+      page.entries.reduce(KeyValue.overhead) { $0 + $1.item.bufferedBytes }
     case .found(.lease(let lease, _)): lease.bufferedBytes
     case .failed, .transferred, .snapshotTaken, .status, .membership, .levelRaised, .watching,
       .progress, .found, .services:

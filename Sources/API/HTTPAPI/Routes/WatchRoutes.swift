@@ -38,7 +38,7 @@ enum WatchRoutes {
     return .watch(.watch(query), EventStreamRenderer(events ? .events : .ndjson, lines))
   }
 
-  private static func range(of request: Request) throws(ClientError) -> KeyRange {
+  static func range(of request: Request) throws(ClientError) -> KeyRange {
     guard let key = request.parameters[.key] else { return try request.range() ?? .all }
     guard try request.range() == nil, !key.isEmpty else {
       throw .badRequest("specify one of key, prefix, or start and end")

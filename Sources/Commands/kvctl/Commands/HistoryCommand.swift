@@ -1,4 +1,6 @@
+internal import AdminJSON
 internal import ArgumentParser
+internal import BinaryCodec
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import JSONText
@@ -7,110 +9,130 @@ internal import RaftTypes
 
 struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "history", abstract: "Show the previous versions of a key.",
+    commandName: "history", abstract: "Show who changed a key or prefix, and when.",
     discussion: """
-      Lists versions newest first, back to the key's most recent creation or the end of the \
-      retained history (history.keep). Also works for a deleted key. -o json prints one object per \
-      line, with untruncated values.
+      Lists puts and deletions newest first, back to the end of the retained history \
+      (history.keep). An argument that ends in a slash is a prefix, which shows the keys that you \
+      may read. The user is unknown for a revision that is compacted, or was written without \
+      authentication or below feature level 7. -o json prints one object per line, with \
+      untruncated values.
 
       Examples:
         kvctl history config/motd
-        kvctl history config/motd --limit 100 -o json
+        kvctl history config/ --limit 100 -o json
       """)
 
-  @Argument(help: "Key (accepts escapes such as \\xHH).")
+  @Argument(help: "Key or prefix (accepts escapes such as \\xHH).")
   var key: KeyArgument
-  @Option(help: "Maximum number of versions.")
+  @Flag(help: "Show only the key with exactly this name.")
+  var singleKey = false
+  @Flag(help: "Show every key that begins with the argument.")
+  var prefix = false
+  @Option(help: "Omit changes after this revision.")
+  var revision: UInt64?
+  @Option(help: "Maximum number of changes.")
   var limit = 20
   @OptionGroup var connection: ConnectionOptions
   @OptionGroup var output: OutputOptions
 
+  private var isKey: Bool { singleKey || !prefix && key.bytes.last != UInt8(ascii: "/") }
+
+  private var selection: KeySelection {
+    get throws { try KeySelection(key, isPrefix: prefix || !isKey, isKey: isKey) }
+  }
+
   func validate() throws {
     guard limit > 0 else { throw ValidationError("--limit must be 1 or more.") }
+    _ = try selection
   }
 
   func run() async throws {
-    let client = try connection.client(dialer: Dialer())
-    var versions: [(item: KeyValue, time: LogTime?)] = []
-    var deletion: (revision: Revision, time: LogTime?)?
-    var found = try await client.get(key.bytes)
-    if found == nil, let last = try await client.lastDeletion(of: key.bytes) {
-      deletion = (last.revision, try? await client.moment(of: last.revision).time)
-      found = last.item
-    }
-    guard var version = found else {
-      throw CommandFailure(
-        "there is no key \(EscapedText.string(key.bytes)) in the store or its retained history",
-        status: .negative)
-    }
-    while true {
-      // Ignore a failed timestamp lookup, because a cluster that has not been upgraded does not
-      // record the times of revisions.
-      let time = try? await client.moment(of: version.modRevision).time
-      versions.append((version, time))
-      guard versions.count < limit, version.modRevision > version.createRevision,
-        let before = try await self.version(before: version, client)
-      else { break }
-      version = before
-    }
-    try print(versions, deletion)
-    if versions.count == limit, version.version > 1 {
-      Terminal.printError("stopped at --limit \(limit); raise it to see older versions")
-    }
-  }
-
-  /// Returns the version that preceded `item`, or nil if it has been compacted.
-  private func version(
-    before item: KeyValue, _ client: KeyValueClient
-  ) async throws(ClientError) -> KeyValue? {
+    let (client, range) = (try connection.client(dialer: Dialer()), try selection.range)
+    let page: KeyHistoryPage
     do throws(ClientError) {
-      return try await client.get(item.key, revision: Revision(item.modRevision.number - 1))
+      page = try await client.history(
+        of: range, through: revision.map { Revision($0) }, limit: limit)
     } catch {
-      guard error.code == .compacted else { throw error }
-      return nil
+      guard error.cause == .unknownRoute else { throw error }
+      throw CommandFailure(
+        "this node's release cannot list history; upgrade it, or name another with --endpoints")
+    }
+    if page.isPartial { Terminal.printError("showing only the keys that your roles may read") }
+    guard let last = page.entries.last else {
+      let name = (isKey ? "" : "with the prefix ") + EscapedText.string(key.bytes)
+      var message = "there is no key \(name) in the store or its retained history"
+      if let revision { message += " up to revision \(revision)" }
+      throw CommandFailure(message, status: .negative)
+    }
+    var printer = Printer()
+    if output.format == .json {
+      for entry in page.entries { try printer.line(Self.json(entry)) }
+    } else {
+      for line in table(page.entries).lines { try printer.line(line) }
+    }
+    try printer.flush()
+    if page.more {
+      Terminal.printError("stopped at --limit \(limit); raise it to see older versions")
+    } else if last.item.version != 1, page.compacted.number > 0 {
+      Terminal.printError("the history up to revision \(page.compacted.number) is compacted")
     }
   }
 
-  private func print(
-    _ versions: [(item: KeyValue, time: LogTime?)],
-    _ deletion: (revision: Revision, time: LogTime?)?
-  ) throws {
-    var printer = Printer()
-    var table = Table([
-      ("REVISION", .right), ("WRITTEN", .left), ("VERSION", .right), ("VALUE", .left),
-    ])
-    if let deletion {
-      let number = deletion.revision.number
-      if output.format == .json {
-        var json = JSONWriter()
-        json.beginObject()
-        json.member("revision", number)
-        if let time = deletion.time { json.member("time_ms", time.milliseconds) }
-        json.member("deleted", true)
-        json.endObject()
-        try printer.line(json.bytes)
-      }
-      table.add(["\(number)", deletion.time?.utc ?? "-", "-", "(deleted)"])
+  private static func json(_ entry: KeyHistoryEntry) -> [UInt8] {
+    var json = JSONWriter()
+    json.beginObject()
+    json.member("revision", entry.item.modRevision.number)
+    if let time = entry.time { json.member("time_ms", time.milliseconds) }
+    json.writeMembers(of: entry.author)
+    json.member("key", data: entry.item.key)
+    if entry.isDeletion {
+      json.member("deleted", true)
+    } else {
+      json.member("version", entry.item.version)
+      json.member("value", data: entry.item.value)
     }
-    for (item, time) in versions {
-      guard output.format != .json else {
-        var json = JSONWriter()
-        json.beginObject()
-        json.member("revision", item.modRevision.number)
-        if let time { json.member("time_ms", time.milliseconds) }
-        json.member("version", item.version)
-        json.member("value", data: item.value)
-        json.endObject()
-        try printer.line(json.bytes)
-        continue
-      }
-      let value = EscapedText.string(item.value)
-      table.add([
-        "\(item.modRevision.number)", time?.utc ?? "-", "\(item.version)",
-        value.count > 100 ? value.prefix(99) + "…" : value,
-      ])
+    json.endObject()
+    return json.bytes
+  }
+
+  private func table(_ entries: [KeyHistoryEntry]) -> Table {
+    let columns: [(heading: String, alignment: Table.Alignment)] = [
+      ("REVISION", .right), ("WRITTEN", .left), ("USER", .left), ("KEY", .left),
+      ("VERSION", .right), ("VALUE", .left),
+    ]
+    var table = Table(columns.filter { !isKey || $0.heading != "KEY" })
+    // The column cuts long values, which would hide the version that broke a document.
+    let kinds = entries.map { Self.jsonKind(of: $0.item.value) }
+    let documents = zip(entries, kinds).filter { $1 == .object || $1 == .array }
+    let jsonKeys = Set(documents.map { $0.0.item.key })
+    for (entry, kind) in zip(entries, kinds) {
+      let item = entry.item
+      let user =
+        switch entry.author {
+        case .unknown: "(unknown)"
+        case .leaseExpiry: "(lease expired)"
+        case .user(let name, let isRemoved): isRemoved ? "\(name) (removed)" : name
+        }
+      let isBroken = jsonKeys.contains(item.key) && kind == nil
+      let text = (isBroken ? "(invalid JSON) " : "") + EscapedText.string(item.value)
+      let value = text.count > 100 ? String(text.prefix(99)) + "…" : text
+      var row = ["\(item.modRevision.number)", entry.time?.utc ?? "-", user]
+      if !isKey { row.append(EscapedText.string(item.key)) }
+      table.add(row + (entry.isDeletion ? ["-", "(deleted)"] : ["\(item.version)", value]))
     }
-    if output.format != .json { for line in table.lines { try printer.line(line) } }
-    try printer.flush()
+    return table
+  }
+
+  /// Nil if `value` is not valid JSON.
+  private static func jsonKind(of value: Bytes) -> JSONScanner.Kind? {
+    var scanner = JSONScanner(value)
+    let kind = try? scanner.peek()
+    do throws(JSONError) {
+      _ = try scanner.skipValue()
+      try scanner.finish()
+    } catch {
+      guard case .tooDeep = error else { return nil }
+    }
+    return kind
   }
 }
