@@ -6,6 +6,7 @@ internal import Synchronization
 
 /// Who is at the other end of a connection. Confined to the connection's event loop.
 package final class ConnectedClient {
+  package let address: String?
   /// The account of the client's address, for requests without a user.
   package let anonymous: ClientAccount
   /// The account of the last user who authenticated. The connection itself counts against it.
@@ -23,7 +24,7 @@ package final class ConnectedClient {
   private var pendingLogins = 0
 
   package init(address: String?, _ accounts: ClientAccounts) {
-    self.accounts = accounts
+    (self.address, self.accounts) = (address, accounts)
     anonymous = accounts[address: address]
     account = anonymous
   }

@@ -18,6 +18,7 @@ struct AuditedAction {
       (action, keys) = ("read", query.range.bounds)
     case .watch(let query): (action, keys) = ("watch", query.range.bounds)
     case .examine(.keys(let requestedKeys), _): (action, keys) = ("read", requestedKeys)
+    case .examine(.history(let query), _): (action, keys) = ("read", query.range.bounds)
     case .examine(.lease(let lease, _), _): (action, detail) = ("look", "lease \(lease.number)")
     case .examine(.leases, _): (action, detail) = ("look", "all leases")
     case .examine: action = "look"

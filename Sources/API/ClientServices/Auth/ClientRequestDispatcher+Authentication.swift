@@ -15,7 +15,7 @@ extension ClientRequestDispatcher {
   ///   - action: The route or method, for the audit log.
   ///   - completion: Receives nil if no authentication is needed.
   package func authenticate(
-    _ credential: Credential?, as role: RequiredRole,
+    _ credential: Credential?, from address: String? = nil, as role: RequiredRole,
     action: @escaping @autoclosure () -> String, isStillNeeded: @escaping () -> Bool,
     _ completion: @escaping Completion<Caller?>
   ) {
@@ -26,7 +26,7 @@ extension ClientRequestDispatcher {
         return completion(.success(nil))
       }
       guard let credential, let authenticator = self.authenticator else {
-        self.recordDenial(ClientError(.notSignedIn), of: action(), to: nil)
+        self.recordDenial(ClientError(.notSignedIn), of: action(), to: nil, from: address)
         return completion(.failure(ClientError(.notSignedIn)))
       }
       self.verify(with: authenticator) { (done: @escaping Completion<Caller?>) in
@@ -39,7 +39,8 @@ extension ClientRequestDispatcher {
         }
       } completion: { result in
         if case .failure(let error) = result {
-          self.recordDenial(error, of: action(), to: authenticator.claimedUser(in: credential))
+          self.recordDenial(
+            error, of: action(), to: authenticator.claimedUser(in: credential), from: address)
         }
         completion(result)
       }
@@ -51,14 +52,15 @@ extension ClientRequestDispatcher {
   /// permission checks.
   /// - Returns: The denial, or nil if the caller still has the role.
   package func denial(
-    of caller: Caller?, as role: RequiredRole, for action: @autoclosure () -> String
+    of caller: Caller?, from address: String? = nil, as role: RequiredRole,
+    for action: @autoclosure () -> String
   ) -> ClientError? {
     guard requiresAuthentication, role != .anonymous,
       let rejection = rejection(of: caller, as: role)
     else { return nil }
     let error = ClientError(rejection)
     guard !isSpuriousDenial(.failed(error), for: caller) else { return .usersNotLoaded }
-    recordDenial(error, of: action(), to: caller?.name)
+    recordDenial(error, of: action(), to: caller?.name, from: address)
     return error
   }
 
@@ -128,10 +130,13 @@ extension ClientRequestDispatcher {
   /// Records `error` in the audit log, if it denies access.
   /// - Parameter user: The claimed user name. Logged only if that user exists, because an unknown
   ///   name may be a password typed into the wrong field.
-  package func recordDenial(_ error: ClientError, of action: String, to user: String?) {
+  package func recordDenial(
+    _ error: ClientError, of action: String, to user: String?, from address: String?
+  ) {
     guard error.isDenial, let audit else { return }
     let known = user.flatMap { authenticator?.hasUser($0) == true ? $0 : nil }
-    audit.record(AuditEvent(user: known, action: action, outcome: error.code.rawValue))
+    audit.record(
+      AuditEvent(user: known, address: address, action: action, outcome: error.code.rawValue))
   }
 }
 
@@ -148,7 +153,7 @@ extension RequestContext {
         authenticator.logIn(user, password: password, isStillNeeded: { !self.isEnded }, $0)
       } completion: { result in
         if case .failure(let error) = result {
-          self.services.recordDenial(error, of: "log in", to: user)
+          self.services.recordDenial(error, of: "log in", to: user, from: self.address)
         }
         if !self.isEnded { completion(result) }
       }

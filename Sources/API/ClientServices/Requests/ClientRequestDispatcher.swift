@@ -41,8 +41,9 @@ package final class ClientRequestDispatcher {
   /// Submits a single call without a `RequestContext`, for requests that need no cleanup.
   /// `receiver` gets exactly one response.
   package func submit(
-    _ request: ClientRequest, as caller: Caller?, timeout: TimeSpan, minIndex: LogIndex?,
-    transactionConsistency: Consistency = .linearizable, waitsForTransfer: Bool = true,
+    _ request: ClientRequest, as caller: Caller?, from address: String? = nil, timeout: TimeSpan,
+    minIndex: LogIndex?, transactionConsistency: Consistency = .linearizable,
+    waitsForTransfer: Bool = true,
     pipeline: UInt64? = nil, to receiver: any ClientReplyReceiver, tag: UInt64
   ) {
     var call = ClientCall(
@@ -58,7 +59,7 @@ package final class ClientRequestDispatcher {
         return receiver.deliver(
           ClientReply(header: reply.header, body: .failed(.usersNotLoaded)), tag: tag)
       }
-      if let audit, let event = AuditEvent(call, reply.body) { audit.record(event) }
+      if let audit, let event = AuditEvent(call, from: address, reply.body) { audit.record(event) }
       receiver.deliver(reply, tag: tag)
     }
     port.submit(call, from: inspector, tag: 0)

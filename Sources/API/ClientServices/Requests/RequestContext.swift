@@ -11,6 +11,8 @@ package final class RequestContext {
   package let services: ClientRequestDispatcher
   /// Nil only while authentication is disabled, or for requests that need none.
   package let caller: Caller?
+  /// The client's IP address, for the audit log.
+  package var address: String?
   /// The timeout for each call to the node.
   package let timeout: TimeSpan
   /// The overall deadline for all of the request's calls.
@@ -91,6 +93,7 @@ package final class RequestContext {
   func detached(as other: Caller? = nil) -> RequestContext {
     let context = RequestContext(services, caller: other ?? caller, timeout: timeout)
     (context.minIndex, context.watchAdmission) = (minIndex, watchAdmission)
+    context.address = address
     return context
   }
 
@@ -161,7 +164,7 @@ package final class RequestContext {
     newestCall?.newer = call
     newestCall = call
     services.submit(
-      request, as: caller, timeout: remaining, minIndex: minIndex ?? self.minIndex,
+      request, as: caller, from: address, timeout: remaining, minIndex: minIndex ?? self.minIndex,
       transactionConsistency: transactionConsistency, waitsForTransfer: waitsForTransfer, to: call,
       tag: 0)
   }

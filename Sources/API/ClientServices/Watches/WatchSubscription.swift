@@ -167,7 +167,9 @@ package final class WatchSubscription: SubscriptionConsumer {
     if let error, context.services.isSpuriousDenial(.failed(error), for: call.caller) {
       return finish(.usersNotLoaded)
     }
-    if let error, let audit = context.services.audit, let event = AuditEvent(call, .failed(error)) {
+    if let error, let audit = context.services.audit,
+      let event = AuditEvent(call, from: context.address, .failed(error))
+    {
       audit.record(event)
     }
     let consumer = consumer

@@ -53,7 +53,8 @@ final class ActiveRPC: RPCResponseSink {
     let method = method
     let isStillNeeded = { self.output != nil }
     server.services.authenticate(
-      credential, as: method.access, action: method.path, isStillNeeded: isStillNeeded
+      credential, from: client.address, as: method.access, action: method.path,
+      isStillNeeded: isStillNeeded
     ) { result in
       guard self.output != nil else { return }
       switch result {
@@ -88,7 +89,7 @@ final class ActiveRPC: RPCResponseSink {
       server.services, caller: caller,
       timeout: isLongLived ? Limits.timeout : min(timeout ?? Limits.timeout, Limits.maxTimeout))
     if let timeout, !isLongLived { context.limitDuration(to: timeout) }
-    context.watchAdmission = account
+    (context.watchAdmission, context.address) = (account, client.address)
     if isLongLived { context.keepRenewing(credential) }
     self.context = context
     handler = method.makeHandler(
@@ -110,7 +111,8 @@ final class ActiveRPC: RPCResponseSink {
     hasInputEnded = true
     // Recheck the caller, because the message may arrive long after the headers were authenticated.
     if handler is UnaryCall, let context,
-      let denial = context.services.denial(of: context.caller, as: method.access, for: method.path)
+      let denial = context.services.denial(
+        of: context.caller, from: client.address, as: method.access, for: method.path)
     {
       return end(GRPCStatus(denial))
     }

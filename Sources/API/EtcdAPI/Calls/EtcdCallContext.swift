@@ -92,7 +92,8 @@ struct EtcdCallContext {
     do throws(StoreRejection) {
       return .success(try view.open(for: request.caller, reading: scope))
     } catch {
-      request.services.recordDenial(ClientError(error), of: "read", to: request.caller?.name)
+      request.services.recordDenial(
+        ClientError(error), of: "read", to: request.caller?.name, from: request.address)
       return .failure(GRPCStatus(error))
     }
   }

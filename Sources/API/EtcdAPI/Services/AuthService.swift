@@ -123,7 +123,7 @@ extension EtcdCallContext {
   fileprivate func deny(_ method: String) -> GRPCStatus {
     let error = ClientError(.forbidden(.everything))
     request.services.recordDenial(
-      error, of: "/etcdserverpb.Auth/" + method, to: request.caller?.name)
+      error, of: "/etcdserverpb.Auth/" + method, to: request.caller?.name, from: request.address)
     return GRPCStatus(error)
   }
 

@@ -32,7 +32,8 @@ final class SnapshotTransfer: @unchecked Sendable {
       }
       context.request.services.audit?.record(
         AuditEvent(
-          user: context.request.caller?.name, action: "download a snapshot", outcome: "started"))
+          user: context.request.caller?.name, address: context.request.address,
+          action: "download a snapshot", outcome: "started"))
       SnapshotTransfer(content).send(context)
     }
     context.reserve(Limits.chunkBytes) {

@@ -272,7 +272,8 @@ extension ClientConnection {
       newestExchange.state = .waiting(renderer, since: .now())
       server.group.inFlight.add(1, for: request.account)
       server.services.submit(
-        call, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex,
+        call, as: request.caller, from: request.client.address, timeout: timeout,
+        minIndex: request.fields.minIndex,
         pipeline: running == .orderedWrite ? pipeline : nil, to: self,
         tag: firstTag + UInt64(exchanges.count - 1))
     case .respond(let response):

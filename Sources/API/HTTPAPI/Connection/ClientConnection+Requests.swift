@@ -140,7 +140,8 @@ extension ClientConnection {
     request.credential = request.fields.credential ?? certificate
     let start: NIODeadline? = if case .basic = request.credential { .now() } else { nil }
     server.services.authenticate(
-      request.credential, as: role, action: request.route.name, isStillNeeded: isStillNeeded
+      request.credential, from: client.address, as: role, action: request.route.name,
+      isStillNeeded: isStillNeeded
     ) { result in
       switch result {
       case .success(let caller):
@@ -195,7 +196,9 @@ extension ClientConnection {
       case .download(let chunkRequest):
         let chunkRequest = try chunkRequest(request)
         server.services.audit?.record(
-          AuditEvent(user: request.caller?.name, action: "download a snapshot", outcome: "started"))
+          AuditEvent(
+            user: request.caller?.name, address: client.address, action: "download a snapshot",
+            outcome: "started"))
         return .respond(.stream(SnapshotFileStream(chunkRequest, for: request, from: server)))
       }
     } catch {

@@ -144,7 +144,8 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
       exchange.state = .waiting(renderer, since: .now())
       server.group.inFlight.add(1, for: request.account)
       server.services.submit(
-        call, as: request.caller, timeout: timeout, minIndex: request.fields.minIndex, to: self,
+        call, as: request.caller, from: request.client.address, timeout: timeout,
+        minIndex: request.fields.minIndex, to: self,
         tag: 0)
     }
   }

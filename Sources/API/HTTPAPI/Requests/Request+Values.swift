@@ -27,6 +27,7 @@ extension Request {
     let context = RequestContext(
       server.services, caller: caller, timeout: timeout ?? server.limits.defaultTimeout)
     (context.minIndex, context.watchAdmission) = (fields.minIndex, account)
+    context.address = client.address
     return context
   }
 
@@ -46,7 +47,8 @@ extension Request {
     {
       return .replayingLog
     }
-    return server.services.denial(of: caller, as: route.access, for: route.name)
+    return server.services.denial(
+      of: caller, from: client.address, as: route.access, for: route.name)
   }
 
   var writeOptions: WriteOptions {

@@ -1,4 +1,5 @@
 internal import BinaryCodec
+internal import ClientConnections
 package import ClientProtocol
 internal import ClientServices
 internal import JSONText
@@ -70,10 +71,10 @@ enum RecoveryEpochRoutes {
     }
     var user = request.credential == .rootCertificate ? "root" : nil
     if case .user(let name, _)? = request.caller { user = name }
-    server.port.dismiss(epoch) { [user] error in
+    server.port.dismiss(epoch) { [user, address = request.client.address] error in
       server.services.audit?.record(
         AuditEvent(
-          user: user, action: "dismiss recovery \(epoch.epochText)",
+          user: user, address: address, action: "dismiss recovery \(epoch.epochText)",
           outcome: error?.code.rawValue ?? "done"))
       completion(error)
     }

@@ -1,3 +1,4 @@
+internal import ClientConnections
 internal import ClientProtocol
 internal import ClientServices
 internal import JSONText
@@ -42,7 +43,9 @@ final class CAKeyTransferResponder: StreamingResponseSource {
     if case .failure(let error) = result { outcome = error.code.rawValue }
     let subject = request.key.isEmpty ? "" : " for " + String(decoding: request.key, as: UTF8.self)
     server.services.audit?.record(
-      AuditEvent(user: user, action: request.route.name + subject, outcome: outcome))
+      AuditEvent(
+        user: user, address: request.client.address, action: request.route.name + subject,
+        outcome: outcome))
     switch result {
     case .failure(let error):
       connection.take()?.receive(.complete(.rejection(HTTPRejection(error))))

@@ -1,4 +1,5 @@
 import BinaryCodec
+internal import ClientProtocol
 internal import ClientServices
 import FoundationEssentials
 import Glibc
@@ -115,6 +116,7 @@ final class AuditLog: AuditSink, Sendable {
     json.member("time_ms", UInt64(max(0, Date().timeIntervalSince1970) * 1000))
     json.name("user")
     if let user = event.user { json.value(user) } else { json.null() }
+    if let address = event.address { json.member("address", address) }
     json.member("asks", event.action)
     if let detail = event.detail { json.member("detail", detail) }
     func list(_ name: StaticString, _ text: (Bytes) -> String) {
@@ -127,6 +129,7 @@ final class AuditLog: AuditSink, Sendable {
     if event.keys.contains(where: { String(validating: $0, as: UTF8.self) == nil }) {
       list("keys_b64") { Data($0).base64EncodedString() }
     }
+    if let revision = event.revision { json.member("revision", revision.number) }
     json.member("outcome", event.outcome)
     json.endObject()
     return json.bytes + [UInt8(ascii: "\n")]
