@@ -124,6 +124,77 @@ def edit_key(visitor: Visitor, cluster: Cluster) -> None:
     visitor.miss(entry("config"))
 
 
+def show_history(visitor: Visitor, cluster: Cluster) -> None:
+    key, link = "audit/a b%", "#keys/audit/a%20b%25"
+    path = "audit/a%20b%25"
+    cluster.put(path, "first life")
+    cluster.request(f"v1/kv/{path}", method="DELETE")
+    for number in range(25):
+        cluster.put(path, f"value {number}")
+    cluster.put("audit/brief?ttl=1s", "soon gone")
+    visitor.follow(link)
+    visitor.reload()
+    visitor.see("#edit-note", "Version 25")
+    sent = len(visitor.requests)
+    visitor.use("#history summary")
+    visitor.see("#versions", "by root")
+    visitor.see("#versions ins", "+ value 5")
+    reads = [url for url in visitor.requests[sent:] if "audit/" in url or "moment" in url]
+    require(len(reads) == 1, f"twenty versions took these requests: {reads}")
+    # The inner sizes of a browser on screens of 1366x768 and 1280x720, and the screens' own.
+    for size in ((1366, 768), (1280, 720), (1366, 630), (1280, 580)):
+        visitor.resize(*size)
+        for name in ("#save", "#delete", "#close"):
+            require(visitor.is_on_screen(name), f"{name} is off the screen at {size}")
+    visitor.inspect("laptop")
+    visitor.resize()
+    visitor.use("#versions .more")
+    visitor.see_match("#versions", r"\+ value 4[^]*Deleted[^]*first life")
+    visitor.use("#delete")
+    visitor.confirm()
+    visitor.expect_fragment("#keys")
+    visitor.fill("#prefix", "audit/")
+    visitor.see("#found", "0 keys")
+    visitor.use("#earlier summary")
+    visitor.see_match("#earlier", r"lease expired\s+audit.brief\s+Deleted")
+    visitor.inspect("prefix-history")
+    visitor.use(f'#earlier [href="{link}"]')
+    visitor.see("#edit-note", "does not exist")
+    visitor.use("#history summary")
+    visitor.act("Restore revision")
+    visitor.confirm("#save")
+    visitor.see(entry(key), "value 24")
+    visitor.use(entry(key))
+    visitor.expect_fragment(link)
+    visitor.confirm("#close")
+    visitor.focus("#prefix")
+    visitor.press("Escape")
+
+
+def protect_json(visitor: Visitor, cluster: Cluster) -> None:
+    def require_value(expected: str) -> None:
+        value = cluster.request("v1/kv/document")["value"]
+        require(value == expected, f"the value is {value!r} instead of {expected!r}")
+
+    cluster.put("document", '{"pool": 8}')
+    visitor.use(entry("document"))
+    visitor.fill("#edit-value", '{"pool": 9,}')
+    visitor.use("#save")
+    visitor.see("#dialog", "Save invalid JSON?")
+    visitor.inspect("invalid-json")
+    visitor.use("#dismiss")
+    require_value('{"pool": 8}')
+    visitor.use("#save")
+    visitor.confirm()
+    require_value('{"pool": 9,}')
+    # A value that is already invalid needs no confirmation.
+    visitor.see(entry("document"), "9,")
+    visitor.use(entry("document"))
+    visitor.fill("#edit-value", "plain")
+    visitor.confirm("#save")
+    require_value("plain")
+
+
 def keep_unedited_bytes(visitor: Visitor, cluster: Cluster) -> None:
     def require_saved(key: str, expected: str) -> None:
         visitor.confirm("#save")
@@ -395,16 +466,25 @@ def work_as_restricted_user(visitor: Visitor, cluster: Cluster) -> None:
     visitor.see("#changes", "3 apples")
     visitor.use(entry("shop/"))
     visitor.see("#tree", "3 apples")
+    visitor.use("#earlier summary")
+    visitor.see_match("#earlier", r"by ann\s+shop.cart[^]*by root\s+motd")
+    visitor.miss('#earlier a:not([href^="#keys/shop/"], [href="#keys/motd"])')
+    visitor.miss(f"{entry('jobs/')}, {entry('document')}")
     visitor.inspect("restricted-keys")
+    visitor.follow("#keys/document")
+    visitor.see("#link-error", "your roles cannot read it")
     visitor.use(entry("shop/cart"))
     visitor.use("#delete")
     visitor.confirm()
     visitor.miss(entry("shop/cart"))
-    # A change of permissions invalidates the token.
+    require(not visitor.forbidden, f"the page sent forbidden requests: {visitor.forbidden}")
     cluster.post("v1/users/ann/revoke", role="shop")
-    visitor.see("#login", "Log in again")
-    visitor.submit_login("ann", _PASSWORD)
+    visitor.see_match("#login, #key-scope", "Log in again|cannot read any keys")
+    if visitor.is_focused("#login-user"):
+        visitor.submit_login("ann", _PASSWORD)
     visitor.see("#key-scope", "cannot read any keys")
+    # A denial is how the page learns of the change.
+    visitor.forbidden.clear()
     visitor.miss("main button")
     visitor.use("#log-out")
     visitor.submit_login("root", cluster.root_password)
@@ -461,6 +541,8 @@ def try_secure_cluster(visitor: Visitor, cluster: Cluster) -> str:
         show_node_details,
         browse_keys,
         edit_key,
+        show_history,
+        protect_json,
         keep_unedited_bytes,
         revoke_lease_and_session,
         show_usage,

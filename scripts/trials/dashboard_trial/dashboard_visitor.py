@@ -54,7 +54,12 @@ class Visitor(Chromium):
         self._order("Security.setIgnoreCertificateErrors", ignore=True)
         self._order("Emulation.setFocusEmulationEnabled", enabled=True)
         self._order("Emulation.setScrollbarsHidden", hidden=True)
-        screen = {"width": width, "height": 900, "deviceScaleFactor": 1, "mobile": False}
+        self.resize()
+
+    def resize(self, width: int | None = None, height: int = 900) -> None:
+        """Without arguments, restores the trial's size."""
+        size = {"width": width or self._width, "height": height}
+        screen = {**size, "deviceScaleFactor": 1, "mobile": False}
         self._order("Emulation.setDeviceMetricsOverride", **screen)
 
     def _hear(self, event: str, details: dict[str, Any]) -> None:
@@ -88,6 +93,22 @@ class Visitor(Chromium):
         self._value("window.isOutgoing = true")
         self._order("Page.reload")
         self._wait("!window.isOutgoing")
+
+    def follow(self, fragment: str) -> None:
+        self._value(f"location.hash = {json.dumps(fragment)}")
+
+    def expect_fragment(self, fragment: str) -> None:
+        self._wait(f"location.hash == {json.dumps(fragment)}")
+
+    def is_on_screen(self, selector: str) -> bool:
+        """Whether a click on its top or bottom edge would hit it, without scrolling."""
+        return bool(
+            self._value(f"""((one) => {{
+              const {{ left, width, top, bottom }} = one.getBoundingClientRect();
+              const hit = (y) => document.elementFromPoint(left + width / 2, y) == one;
+              return hit(top + 1) && hit(bottom - 1);
+            }})({_find(selector)})""")
+        )
 
     def submit_login(self, user: str, password: str) -> None:
         self.fill("#login-user", user)

@@ -5,6 +5,10 @@ const readTimeout = 8000;
 
 let authentication = { credentials: "omit" };
 let onUnauthenticated = () => {};
+let onForbidden = () => {};
+
+/** Resolves when the node next responds with 403. Only the latest caller is notified. */
+export const nextDenial = () => new Promise((resolve) => { onForbidden = resolve; });
 
 /**
  * @param credentials fetch's option. Unless it is "omit", a 401 opens the browser's own prompt.
@@ -33,6 +37,7 @@ export async function send(path, { accept = "application/json", ...options } = {
   if (response.ok) return response;
   const { error } = await response.json().catch(() => ({}));
   if (response.status === 401) onUnauthenticated();
+  if (response.status === 403) onForbidden();
   const message = error?.message ?? `the node responded with HTTP ${response.status}`;
   throw Object.assign(new Error(message), { code: error?.code });
 }

@@ -12,6 +12,9 @@ const hex = (byte) => byte.charCodeAt(0).toString(16).padStart(2, "0");
 
 export const percentEncode = (bytes) => bytes.replace(/[^\w/.-]/g, (byte) => `%${hex(byte)}`);
 
+export const percentDecode = (text) =>
+  encode(text).replace(/%([\da-f]{2})/gi, (_, digits) => String.fromCharCode(parseInt(digits, 16)));
+
 /** Decodes UTF-8, and falls back to \x escapes. */
 export function display(bytes) {
   try {

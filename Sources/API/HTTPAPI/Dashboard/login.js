@@ -31,7 +31,7 @@ export async function authenticate() {
   }
   authenticateWith(
     { token: saved.token, credentials: usesBrowser && !saved.token ? "same-origin" : credentials },
-    () => endSession("Your session has expired, or your permissions changed. Log in again."));
+    () => endSession("Your session has expired or was revoked. Log in again."));
   return true;
 }
 

@@ -3,13 +3,14 @@
 import { byId } from "./dom.js";
 
 /**
- * @param views by name, each with optional `open`, `refresh` and `close`; the first is the default
+ * @param views by name, each with optional `open`, `refresh` and `close`; the first is the default.
+ *   `open` receives the fragment's rest, after the name and a slash
  * @returns `reopen` and `refresh`, which apply to the visible view
  */
 export function navigate(views) {
   let current = {};
   const reopen = () => {
-    const requested = location.hash.slice(1);
+    const [requested, ...path] = location.hash.slice(1).split("/");
     const name = Object.hasOwn(views, requested) ? requested : Object.keys(views)[0];
     for (const link of byId("tabs").children) {
       const isCurrent = link.hash === `#${name}`;
@@ -18,7 +19,7 @@ export function navigate(views) {
     }
     current.close?.();
     current = views[name];
-    current.open?.();
+    current.open?.(path.join("/"));
   };
   addEventListener("hashchange", reopen);
   addEventListener("keydown", (event) => {

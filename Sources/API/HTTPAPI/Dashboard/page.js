@@ -2,6 +2,7 @@
 
 import { accessView } from "./access.js";
 import { showAddresses } from "./addresses.js";
+import { nextDenial } from "./api.js";
 import { showBalancers } from "./balancers.js";
 import { showBanner } from "./banner.js";
 import { coordinationView } from "./coordination.js";
@@ -19,7 +20,7 @@ import { paced } from "./throttle.js";
 import { showTimeline } from "./timeline.js";
 import { usageView } from "./usage.js";
 
-// Unlike a token, Basic credentials and certificates stay valid when permissions change.
+// Credentials stay valid when permissions change. A denial reveals a loss sooner, but not a gain.
 const permissionsInterval = 10_000;
 const retryInterval = 1000;
 // On a healthy cluster the permissions arrive well within this; without a quorum they do not.
@@ -66,7 +67,7 @@ async function start() {
   for (;;) {
     if (await loading) views.reopen();
     showAccount();
-    await sleep(user.isKnown ? permissionsInterval : retryInterval);
+    await Promise.race([sleep(user.isKnown ? permissionsInterval : retryInterval), nextDenial()]);
     loading = load();
   }
 }
