@@ -66,6 +66,8 @@ struct RoundTripTests {
     var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
     // Only a store that was compacted at level 1 has this table; `fullTable` covers it.
     tables.remove(.legacyCompaction)
+    // Authors are known only while authentication is enabled; `fullTable` covers them too.
+    tables.remove(.authors)
     if later.contains(.quota) { tables.remove(.quotas) }
     for kind in (0..<3).flatMap({ _ in random.shuffled(available) }) {
       for command in random.commands(kind, on: pair.original) {

@@ -52,6 +52,7 @@ extension Store {
         apply(.quota(Quota(prefix: bytes("\(number)") + padding, size: .max, keys: .max)))
       }
       #expect(quotas.count == Limits.quotas)
+    case .authors: fillAuthors()
     case .auth: fillPermissions()
     case .services:
       for number in 0...UInt8.max { apply(.service(.define(Self.plainService(number)))) }
@@ -65,6 +66,14 @@ extension Store {
   private static func plainService(_ number: UInt8) -> ServiceAddress {
     let large = MaxSizeCommandGenerator.service(number)
     return number == .max ? large : ServiceAddress(large.address, name: "s", policy: .pool)
+  }
+
+  private mutating func fillAuthors() {
+    for number in 0..<3000 {
+      put("k", "")
+      let (name, written) = (MaxSizeCommandGenerator.name("\(number)"), revision)
+      contents.authors.record(name, at: written)
+    }
   }
 
   private mutating func fillPermissions() {
