@@ -26,26 +26,11 @@ struct HelpExampleTests {
     }
   }
 
-  @Test("every command accepts -o json, unless it neither lists nor creates anything")
+  @Test("every command accepts -o json")
   func jsonOutput() throws {
-    let ownFormat = [
-      "txn", "export", "dump", "debug", "completion", "top", "lock", "elect", "node turn",
-    ]
-    let changesOnly = [
-      "lease keep", "lease revoke", "member trim", "node drain", "node undrain", "cluster down",
-      "cluster wait", "address pin", "address unpin", "address enable",
-      "cluster secure", "address rm", "address move", "balancer rm", "balancer drain",
-      "balancer undrain", "auth enable", "auth disable", "logout", "user rm", "user passwd",
-      "user grant", "user revoke", "role rm", "role permit", "role forbid", "context use",
-      "context unset", "context remove", "recover apply", "recover address", "recover dismiss",
-      "site switch", "site promote", "quota set", "quota rm",
-    ]
-    let exempt = (ownFormat + changesOnly).map(Self.words)
     for command in Self.leaves(of: Kvctl.self) {
       let example = try #require(Self.examples(in: command.configuration.discussion).first)
-      let words = Self.words(of: example).dropFirst()
-      if exempt.contains(where: { words.starts(with: $0) }) { continue }
-      let arguments = ["-o", "json"] + words.prefix { $0 != "-o" }
+      let arguments = ["-o", "json"] + Self.words(of: example).dropFirst().prefix { $0 != "-o" }
       #expect(throws: Never.self, "\(example)") { try Kvctl.parsed(arguments) }
     }
   }

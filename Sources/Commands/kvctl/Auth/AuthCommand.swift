@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 
 struct AuthCommand: AsyncParsableCommand {
@@ -49,6 +50,7 @@ struct AuthCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Read the root password from this file.", valueName: "path"))
     var passwordFile: String?
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let dialer = Dialer()
@@ -66,6 +68,7 @@ struct AuthCommand: AsyncParsableCommand {
           token, for: try connection.resolver.endpoints(dialer: dialer))
       }
       Terminal.write("authentication is enabled: use kvctl login, or --user NAME\n", to: .error)
+      try output.print { $0.member("enabled", true) }
     }
   }
 
@@ -80,9 +83,11 @@ struct AuthCommand: AsyncParsableCommand {
         """)
 
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).disableAuthentication()
+      try output.print { $0.member("enabled", false) }
     }
   }
 }

@@ -46,8 +46,12 @@ struct ContextCommand: ParsableCommand {
         """)
 
     @Argument(help: "Context name.") var name: String
+    @OptionGroup var output: OutputOptions
 
-    func run() throws { try SavedClusterContext.use(SavedClusterContext(named: name).name) }
+    func run() throws {
+      try SavedClusterContext.use(SavedClusterContext(named: name).name)
+      try output.print { $0.member("name", name) }
+    }
   }
 
   struct Unset: ParsableCommand {
@@ -57,8 +61,12 @@ struct ContextCommand: ParsableCommand {
         Examples:
           kvctl context unset
         """)
+    @OptionGroup var output: OutputOptions
 
-    func run() throws { try SavedClusterContext.use(nil) }
+    func run() throws {
+      try SavedClusterContext.use(nil)
+      try output.print { $0.member("name", orNull: nil) }
+    }
   }
 
   struct Remove: ParsableCommand {
@@ -71,7 +79,11 @@ struct ContextCommand: ParsableCommand {
       aliases: ["rm"])
 
     @Argument(help: "Context name.") var name: String
+    @OptionGroup var output: OutputOptions
 
-    func run() throws { try SavedClusterContext(named: name).remove() }
+    func run() throws {
+      try SavedClusterContext(named: name).remove()
+      try output.print { $0.member("name", name) }
+    }
   }
 }

@@ -157,10 +157,12 @@ struct LogoutCommand: AsyncParsableCommand {
       """)
 
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let resolver = try connection.resolver
     try LoginTokenFile.save(nil, for: try resolver.endpoints(dialer: Dialer()))
+    try output.print { $0.member("logged_out", true) }
     guard let context = resolver.context, try context.name == SavedClusterContext.current else {
       return
     }

@@ -84,9 +84,11 @@ struct RoleCommand: AsyncParsableCommand {
 
     @Argument(help: "Role name.") var name: String
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).removeRole(name)
+      try output.print { $0.member("name", name) }
     }
   }
 
@@ -105,6 +107,7 @@ struct RoleCommand: AsyncParsableCommand {
     @OptionGroup var keys: PermissionRangeArguments
     @Flag(help: "Allow an empty prefix, or a range that is open at either end.") var all = false
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws { try keys.selection.confirm(all: all, to: "grant access to") }
 
@@ -124,6 +127,7 @@ struct RoleCommand: AsyncParsableCommand {
       } else if keys.prefix, keys.key.bytes.last == UInt8(ascii: "*") {
         Terminal.printError("a prefix is literal, so this grants only keys that contain the `*`")
       }
+      try output.print { $0.member("name", name) }
     }
   }
 
@@ -140,10 +144,12 @@ struct RoleCommand: AsyncParsableCommand {
     @Argument(help: "Role name.") var name: String
     @OptionGroup var keys: PermissionRangeArguments
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).revokePermission(
         on: keys.selection.range, fromRole: name)
+      try output.print { $0.member("name", name) }
     }
   }
 }

@@ -87,9 +87,11 @@ struct UsersCommand: AsyncParsableCommand {
 
     @Argument(help: "User name.") var name: String
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).removeUser(name)
+      try output.print { $0.member("name", name) }
     }
   }
 
@@ -104,9 +106,11 @@ struct UsersCommand: AsyncParsableCommand {
     @Argument(help: "User name.") var name: String
     @Argument(help: "Role name.") var role: String
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).grantRole(role, toUser: name)
+      try output.print { $0.member("name", name) }
     }
   }
 
@@ -121,9 +125,11 @@ struct UsersCommand: AsyncParsableCommand {
     @Argument(help: "User name.") var name: String
     @Argument(help: "Role name.") var role: String
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).revokeRole(role, fromUser: name)
+      try output.print { $0.member("name", name) }
     }
   }
 }

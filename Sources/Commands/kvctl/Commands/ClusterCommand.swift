@@ -55,23 +55,23 @@ struct ClusterCommand: AsyncParsableCommand {
         """)
 
     @OptionGroup var dataDirectory: DataDirectoryOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let directory = try Paths.absolute(dataDirectory.data)
       let paths = try LocalCluster.dataDirectories(directory)
       guard !paths.isEmpty else {
+        try output.print { $0.member("stopped", 0 as UInt64) }
         return Terminal.printError(
           "there is no cluster in \(directory), so nothing was stopped; specify its directory "
             + "with --data")
       }
       let (ended, killed) = try await ClusterShutdown(of: paths).finish()
-      var printer = Printer()
-      try printer.line(ended == 0 ? "nothing was running" : "stopped \(ended) nodes")
-      if !killed.isEmpty {
-        let pids = killed.map(String.init).joined(separator: ", ")
-        try printer.line("killed processes that did not stop after SIGTERM: \(pids)")
-      }
-      try printer.flush()
+      let pids = killed.map(String.init).joined(separator: ", ")
+      try output.print(
+        [ended == 0 ? "nothing was running" : "stopped \(ended) nodes"]
+          + (killed.isEmpty ? [] : ["killed processes that did not stop after SIGTERM: \(pids)"])
+      ) { $0.member("stopped", UInt64(ended)) }
     }
   }
 }

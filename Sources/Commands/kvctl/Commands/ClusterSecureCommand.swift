@@ -3,6 +3,7 @@ internal import Certificates
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import FoundationEssentials
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -31,6 +32,7 @@ struct ClusterSecureCommand: AsyncParsableCommand {
   @Flag(help: "Require TLS between peers, but keep accepting plaintext clients.")
   var keepPlainClients = false
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let dialer = Dialer()
@@ -61,11 +63,13 @@ struct ClusterSecureCommand: AsyncParsableCommand {
     }
     try await rollout.waitForPeerConnections()
     try await rollout.finish(with: finalModes)
-    try printLines([
-      "TLS is enabled",
-      "clients need https:// and the CA certificate \(nodes[0].certificateDirectory.caFile); "
-        + "kvctl on this machine finds it automatically",
-    ])
+    try printLines(
+      isFinished: true,
+      [
+        "TLS is enabled",
+        "clients need https:// and the CA certificate \(nodes[0].certificateDirectory.caFile); "
+          + "kvctl on this machine finds it automatically",
+      ])
   }
 
   private func members(_ nodes: [LocalNode], dialer: Dialer) async throws
@@ -106,12 +110,17 @@ struct ClusterSecureCommand: AsyncParsableCommand {
       try node.certificateDirectory.makeToken(for: $0.id.number, at: address, Date())
     }
     try printLines(
+      tokens: tokens.map(\.text),
       ["this machine is ready. Within an hour, run one of these on each other machine:", ""]
         + tokens.map { "  kvctl cluster secure \($0.text)" }
         + ["", "then run this on every machine: kvctl cluster secure --finish"])
   }
 
-  private func printLines(_ lines: [String]) throws {
-    try Printer.print(lines)
+  private func printLines(isFinished: Bool = false, tokens: [String] = [], _ lines: [String]) throws
+  {
+    try output.print(lines) {
+      $0.member("finished", isFinished)
+      $0.member("tokens", tokens)
+    }
   }
 }

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterHealth
+internal import JSONText
 internal import KeyValueClient
 
 struct ClusterWaitCommand: AsyncParsableCommand {
@@ -23,9 +24,14 @@ struct ClusterWaitCommand: AsyncParsableCommand {
   var rollout = false
   @OptionGroup var secret: SecretOption
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    if rollout { return try await waitForRollout() }
+    if rollout { try await waitForRollout() } else { try await waitUntilSettled() }
+    try output.print { $0.member("ready", true) }
+  }
+
+  private func waitUntilSettled() async throws {
     let client = try connection.client(dialer: secret.dialer())
     let deadline = ContinuousClock.now + connection.timeout.duration
     var readiness = MaintenanceReadiness()

@@ -1,4 +1,5 @@
 internal import ArgumentParser
+internal import JSONText
 
 struct CompletionCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -15,6 +16,7 @@ struct CompletionCommand: ParsableCommand {
 
   @Argument(help: "Shell to generate the script for.")
   var shell: Shell
+  @OptionGroup var output: OutputOptions
 
   func run() throws {
     let parserShell: CompletionShell =
@@ -23,6 +25,7 @@ struct CompletionCommand: ParsableCommand {
       case .zsh: .zsh
       case .fish: .fish
       }
-    try Printer.print(Kvctl.completionScript(for: parserShell))
+    let script = Kvctl.completionScript(for: parserShell)
+    try output.print([script]) { $0.member("script", script) }
   }
 }

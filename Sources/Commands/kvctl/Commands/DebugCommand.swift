@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
+internal import JSONText
 
 struct DebugCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -14,6 +15,7 @@ struct DebugCommand: AsyncParsableCommand {
       """)
 
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let dialer = Dialer()
@@ -23,6 +25,9 @@ struct DebugCommand: AsyncParsableCommand {
     var report = DiagnosticReport(
       [Kvctl.configuration.version, ""] + StatusScreen(status: view.status).lines)
     await report.add(view, timeout: timeout, dialer: dialer)
+    guard output.format != .json else {
+      return try output.print { $0.member("report", report.text) }
+    }
     var printer = Printer()
     try printer.write(Array(report.text.utf8))
     try printer.flush()

@@ -23,6 +23,7 @@ struct ExportCommand: AsyncParsableCommand {
   @OptionGroup var bounds: RangeOptions
   @OptionGroup var read: ReadOptions
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())

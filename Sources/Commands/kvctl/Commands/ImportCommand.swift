@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import DataTransfer
+internal import JSONText
 internal import KeyValueClient
 
 struct ImportCommand: AsyncParsableCommand {
@@ -113,7 +114,8 @@ struct ImportCommand: AsyncParsableCommand {
       overwrites: overwrite || prune, monitor: TerminalProgressMonitor())
     InterruptSignal.watch()
     try await importer.run(following: follow) { line in
-      try Printer.print(line)
+      try load.output.note([line])
     }
+    try load.output.print { $0.member("verified", true) }
   }
 }

@@ -77,9 +77,11 @@ struct LeaseKeepAliveCommand: AsyncParsableCommand {
   @Argument(help: "Lease ID.")
   var lease: LeaseIDArgument
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let held = try await connection.client(dialer: Dialer()).keepLease(lease.id)
+    try output.print { $0.member("lease", lease.id.number) }
     await held.untilLost()
     if let error = held.renewalError, error.code != .leaseNotFound {
       throw CommandFailure(
@@ -104,8 +106,12 @@ struct LeaseRevokeCommand: AsyncParsableCommand {
   @Argument(help: "Lease ID.")
   var lease: LeaseIDArgument
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
-  func run() async throws { try await connection.client(dialer: Dialer()).revokeLease(lease.id) }
+  func run() async throws {
+    try await connection.client(dialer: Dialer()).revokeLease(lease.id)
+    try output.print { $0.member("lease", lease.id.number) }
+  }
 }
 
 struct LeaseListCommand: AsyncParsableCommand {

@@ -25,6 +25,7 @@ struct NodeTurnCommand: AsyncParsableCommand {
 
   @OptionGroup var turn: TurnOptions
   @OptionGroup var stop: ChildTerminationOptions
+  @OptionGroup var output: OutputOptions
   @Option(help: .hidden) var unit: UnitStep?
   @Argument(parsing: .postTerminator, help: "Command to run, after --.")
   var command: [String] = []

@@ -3,6 +3,7 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import ClusterAdmin
 internal import Determinism
+internal import JSONText
 internal import KeyValueClient
 internal import NodeConfig
 
@@ -63,6 +64,7 @@ struct QuotaCommand: ParsableCommand {
     @Flag(help: "Accept writes beyond the quota, and only report it in kvctl status.")
     var warnOnly = false
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func validate() throws {
       guard size != nil || keys != nil else { throw ValidationError("give --size, --keys or both") }
@@ -83,8 +85,8 @@ struct QuotaCommand: ParsableCommand {
         quota.size.map(NumberFormat.bytes) ?? "any size",
         keys.map { NumberFormat.counted($0, "key") } ?? "any number of keys",
       ]
-      try Printer.print(
-        "set the quota of \(prefix.bytes.quotedPrefix) to \(limits.joined(separator: " and "))")
+      let text = "\(prefix.bytes.quotedPrefix) to \(limits.joined(separator: " and "))"
+      try output.print(["set the quota of \(text)"]) { $0.member("prefix", data: prefix.bytes) }
       let usage = try? await client.quotas().first { $0.quota == quota }
       guard let usage, usage.fraction >= 1 else { return }
       Terminal.printError(
@@ -104,6 +106,7 @@ struct QuotaCommand: ParsableCommand {
     @Argument(help: "The prefix (accepts escapes such as \\xHH).")
     var prefix: KeyArgument
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
@@ -113,7 +116,7 @@ struct QuotaCommand: ParsableCommand {
       guard existed else {
         throw CommandFailure("\(name) has no quota; see kvctl quota ls", status: .negative)
       }
-      try Printer.print("removed the quota of \(name)")
+      try output.print(["removed the quota of \(name)"]) { $0.member("prefix", data: prefix.bytes) }
     }
   }
 }

@@ -1,5 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
+internal import JSONText
 
 /// Updates member addresses offline, when so many have changed that no leader can be elected.
 struct RecoverAddressCommand: ParsableCommand {
@@ -29,21 +30,22 @@ struct RecoverAddressCommand: ParsableCommand {
   var members: String
   @Flag(help: "Confirm that each holder of a pinned address keeps its host, or that host is off.")
   var yes = false
+  @OptionGroup var output: OutputOptions
 
   func run() throws {
     let nodes = try OfflineNodeOperations.relocate(
       subject.directories, to: MemberList(members), confirmPins: yes ? nil : { try confirm($0) })
-    var printer = Printer()
     for (directory, node) in zip(subject.directories, nodes) {
-      try printer.line("\(directory): updated the member addresses of node \(node.id)")
-      try printer.line(
+      try output.note([
+        "\(directory): updated the member addresses of node \(node.id)",
         """
         next       set listen.peer to \(node.peer) and listen.client to \(node.client) in \
         node.yaml (behind NAT: node.name), check vip.address and addresses.networks, then start \
         the node
-        """)
+        """,
+      ])
     }
-    try printer.flush()
+    try output.print { $0.member("directories", subject.directories) }
   }
 
   private func confirm(_ pins: [String]) throws(CommandFailure) {

@@ -3,6 +3,7 @@ internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import Epochs
+internal import JSONText
 internal import KeyValueStore
 internal import RaftTypes
 
@@ -91,6 +92,7 @@ struct RecoverCommand: ParsableCommand {
     var despiteQuorum = false
     @Flag(help: "Proceed even if something responds at a member's address.")
     var ignoreRunning = false
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let kept = try NodeIDListParser.parse(keepNode, option: "--keep-node")
@@ -98,17 +100,15 @@ struct RecoverCommand: ParsableCommand {
       defer { withExtendedLifetime(locks) {} }
       let states = try subject.directories.map(
         RecoveryResumePlanner.DataDirectoryState.init(reading:))
-      var printer = Printer()
       switch try RecoveryResumePlanner.decide(states) {
       case .finish(let directories):
         try directories.forEach(RecoveryExecutor.finish)
-        try printer.line("completed an interrupted recovery in \(directories.count) directories")
+        try output.note(["completed an interrupted recovery in \(directories.count) directories"])
       case .restart:
         let plan = try RecoveryPlan(subject.directories.map(SurvivingReplica.init(reading:)))
         let state = try RecoveredStoreState(plan)
         let executor = try RecoveryExecutor(plan, state, keeping: kept)
-        for line in plan.lines(state, withNext: false) { try printer.line(line) }
-        try printer.flush()
+        try output.note(plan.lines(state, withNext: false))
         subject.warnIfSuperseded()
         try checkRecoveryIsNeeded(plan)
         if !yes { try Terminal.confirm(epoch: plan.nextCluster.epoch) }
@@ -122,17 +122,18 @@ struct RecoverCommand: ParsableCommand {
         }
         try executor.run()
         let voters = executor.survivors.map { "\($0.node.number)" }.joined(separator: ", ")
-        try printer.line("created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)")
-        try printer.line(
-          "revision   new writes continue after revision \(executor.epoch.state.revision.number)")
+        try output.note([
+          "created recovery epoch \(plan.nextCluster.epoch) with voters \(voters)",
+          "revision   new writes continue after revision \(executor.epoch.state.revision.number)",
+        ])
       }
-      try printer.line(
+      try output.note([
         """
         next       start these nodes; move the others' data directories aside, and re-add those \
         nodes with kvctl member add
         """
-      )
-      try printer.flush()
+      ])
+      try output.print { $0.member("directories", subject.directories) }
     }
 
     private func checkRecoveryIsNeeded(_ plan: RecoveryPlan) throws(CommandFailure) {

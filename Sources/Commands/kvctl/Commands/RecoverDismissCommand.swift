@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import JSONText
 internal import RaftTypes
 
 struct RecoverDismissCommand: AsyncParsableCommand {
@@ -29,6 +30,7 @@ struct RecoverDismissCommand: AsyncParsableCommand {
       valueName: "dir"))
   var data: [String] = []
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let dialer = Dialer()
@@ -45,8 +47,9 @@ struct RecoverDismissCommand: AsyncParsableCommand {
     }
     if !outcome.dismissed.isEmpty {
       let nodes = outcome.dismissed.map { "\($0)" }.joined(separator: ", ")
-      try Printer.print("dismissed recovery \(outcome.epoch.epochText) on \(nodes)")
+      try output.note(["dismissed recovery \(outcome.epoch.epochText) on \(nodes)"])
     }
+    try output.print { $0.member("dismissed", nodes: outcome.dismissed) }
     for message in outcome.skipped { Terminal.printError(message) }
     guard outcome.failed.isEmpty else {
       throw CommandFailure(

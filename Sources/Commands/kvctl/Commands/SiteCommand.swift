@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClusterAdmin
 internal import Determinism
 internal import Epochs
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -33,6 +34,7 @@ struct SiteCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("IDs of the new voters.", valueName: "id,…")) var voters: String
     @Flag(help: "Accept fewer than three voters, which tolerate no failure.") var force = false
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let nodes = try SiteCommand.nodes(voters)
@@ -45,9 +47,10 @@ struct SiteCommand: AsyncParsableCommand {
       InterruptSignal.watch()
       try await MembershipPlan.voters(nodes)
         .run(connection.configuration(dialer: Dialer()), monitor: TerminalProgressMonitor()) {
-          try Printer.print($0)
+          try output.note([$0])
         }
-      try Printer.print("the voters are " + nodes.map { "\($0)" }.joined(separator: ", "))
+      let text = "the voters are " + nodes.map { "\($0)" }.joined(separator: ", ")
+      try output.print([text]) { $0.member("voters", nodes: nodes) }
     }
   }
 
@@ -77,6 +80,7 @@ struct SiteCommand: AsyncParsableCommand {
         discussion: "Default: $QUOIN_USER, then the token saved by kvctl login.",
         valueName: "name[:password]"))
     var user: String?
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let dialer = Dialer()
@@ -94,12 +98,13 @@ struct SiteCommand: AsyncParsableCommand {
           user ?? Environment.current["QUOIN_USER"], node.client.map { [$0] } ?? [])
       }
       let promotion = try await SitePromotion(node, survivors: named, dialer: dialer)
-      try Printer.print(promotion.summary)
+      try output.note(promotion.summary)
       if !yes {
         try Terminal.confirm(epoch: promotion.plan.nextCluster.epoch, "Is the lost site stopped?")
         try await promotion.revalidate()
       }
-      try await Printer.print(promotion.run())
+      try await output.note(promotion.run())
+      try output.print { $0.member("epoch", promotion.plan.nextCluster.epoch) }
     }
   }
 }

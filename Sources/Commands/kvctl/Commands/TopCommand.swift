@@ -1,13 +1,15 @@
+internal import AdminJSON
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import JSONText
 
 struct TopCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "top", abstract: "Show live cluster status until Ctrl-C.",
     discussion: """
       Shows the output of kvctl status and the write rate. For more detail, open the dashboard at \
-      any node's client address in a browser.
+      any node's client address in a browser. -o json prints the status as one line per interval.
 
       Examples:
         kvctl top --interval 2s
@@ -16,6 +18,7 @@ struct TopCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Refresh interval.", valueName: "time"))
   var interval = DurationArgument(.seconds(1))
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard interval.duration >= .milliseconds(100) else {
@@ -30,10 +33,12 @@ struct TopCommand: AsyncParsableCommand {
     var before: (revision: UInt64, at: ContinuousClock.Instant)?
     while !InterruptSignal.isRequested {
       var lines: [String]
+      var json = JSONWriter()
       do throws(CommandFailure) {
         let view = try await MergedClusterStatus.gather(
           endpoints, timeout: .seconds(1), dialer: dialer)
         let status = view.status
+        status.writeJSON(to: &json)
         let now = ContinuousClock.now
         let revision = status.revision.number
         lines = StatusScreen(status: status).lines + view.warnings.map { Terminal.styled($0, .red) }
@@ -47,9 +52,10 @@ struct TopCommand: AsyncParsableCommand {
         // If the cluster has responded before, keep polling, because it may recover.
         guard before != nil else { throw error }
         lines = [Terminal.styled(error.message, .red)]
+        json.value(document: JSONWriter.object { $0.member("error", error.message) })
       }
       var printer = Printer()
-      try printer.screen(lines)
+      if output.format == .json { try printer.line(json.bytes) } else { try printer.screen(lines) }
       try printer.flush()
       let end = ContinuousClock.now + interval.duration
       while ContinuousClock.now < end, !InterruptSignal.isRequested {

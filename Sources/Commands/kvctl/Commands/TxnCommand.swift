@@ -18,6 +18,7 @@ struct TxnCommand: AsyncParsableCommand {
   @Argument(help: "File with the JSON request, or - for standard input.")
   var file: String = "-"
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     var input = try TextFileReader(file)

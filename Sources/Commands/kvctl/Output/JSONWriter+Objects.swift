@@ -1,4 +1,5 @@
 internal import JSONText
+internal import RaftTypes
 
 extension JSONWriter {
   /// A JSON object with the members that `members` writes.
@@ -14,6 +15,13 @@ extension JSONWriter {
     self.name(name)
     beginArray()
     for text in texts { value(text) }
+    endArray()
+  }
+
+  mutating func member(_ name: StaticString, nodes: [NodeID]) {
+    self.name(name)
+    beginArray()
+    for node in nodes { value(node.number) }
     endArray()
   }
 

@@ -27,12 +27,9 @@ extension RecoveryPlan {
     if let firstLost { json.write(firstLost, time: nil) } else { json.null() }
     json.member("may_lose_acknowledged", mayLoseAcknowledgedWrites)
     json.member("has_quorum", hasQuorum)
-    json.name("voters")
-    json.write(membership.voters)
-    json.name("lost_voters")
-    json.write(lostVoters)
-    json.name("moved")
-    json.write(moved.map(\.member.id))
+    json.member("voters", nodes: membership.voters)
+    json.member("lost_voters", nodes: lostVoters)
+    json.member("moved", nodes: moved.map(\.member.id))
     json.member("keys", UInt64(state.store.statistics.keys))
     json.member("revision", state.store.revision.number)
     json.name("state_hash")
@@ -70,11 +67,5 @@ extension JSONWriter {
     member("index", position.index.number)
     if let time { member("time_ms", time.milliseconds) }
     endObject()
-  }
-
-  fileprivate mutating func write(_ nodes: [NodeID]) {
-    beginArray()
-    for node in nodes { value(node.number) }
-    endArray()
   }
 }

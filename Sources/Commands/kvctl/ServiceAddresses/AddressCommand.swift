@@ -70,6 +70,7 @@ struct AddressCommand: AsyncParsableCommand {
 
     @Argument(help: nameHelp) var address: String
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
@@ -84,6 +85,7 @@ struct AddressCommand: AsyncParsableCommand {
             + "balancer rm, or all of them with kvctl address rm \(found.address)", status: .usage)
       }
       try await client.removeServiceAddress(found.address, ifUnknown: .sendAgain)
+      try output.print { $0.member("address", found.address) }
     }
   }
 
@@ -101,6 +103,7 @@ struct AddressCommand: AsyncParsableCommand {
     @Argument(help: nameHelp) var address: String
     @Option(help: ArgumentHelp("ID of the target node.", valueName: "id")) var to: NodeIDArgument
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
@@ -116,14 +119,16 @@ struct AddressCommand: AsyncParsableCommand {
           "\(address) is not on node \(to) yet, and the move stays pending; run `kvctl address "
             + "ls` to see why. A witness, or a node without addresses.networks, holds no address")
       }
-      guard found?.hook != nil || found?.definition?.unit != nil else { return }
-      // Check after a second that the address is still on the new node. Its hook or systemd unit
-      // starts only after the move, and a failure to start makes the address move away again.
-      try await Task.sleep(for: .seconds(1))
-      guard hasMoved(try await client.serviceAddresses()) else {
-        throw CommandFailure(
-          "\(address) moved to node \(to), but did not stay there; see kvctl address ls")
+      if found?.hook != nil || found?.definition?.unit != nil {
+        // Check after a second that the address is still on the new node. Its hook or systemd
+        // unit starts only after the move, and a failure to start moves the address away again.
+        try await Task.sleep(for: .seconds(1))
+        guard hasMoved(try await client.serviceAddresses()) else {
+          throw CommandFailure(
+            "\(address) moved to node \(to), but did not stay there; see kvctl address ls")
+        }
       }
+      try output.print { $0.member("address", address) }
     }
   }
 }

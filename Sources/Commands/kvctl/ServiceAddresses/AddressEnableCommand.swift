@@ -3,6 +3,7 @@ internal import ClientProtocol
 internal import ClusterAdmin
 internal import ClusterBootstrap
 internal import ClusterHealth
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -22,12 +23,15 @@ struct AddressEnableCommand: AsyncParsableCommand {
       """)
 
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
     let before = try await client.status()
     guard before.isCopy else {
-      return try Printer.print("no reachable node is a disabled copy; nothing was changed")
+      return try output.print(["no reachable node is a disabled copy; nothing was changed"]) {
+        $0.member("changed", false)
+      }
     }
     try await client.put(CopyMark.enablingKey, "\(before.cluster)", ifUnknown: .sendAgain)
     let running = before.nodes.filter(\.reachable).map(\.id)
@@ -36,7 +40,7 @@ struct AddressEnableCommand: AsyncParsableCommand {
       if let status = try? await client.status(), !status.isCopy, status.leader != nil,
         status.nodes.allSatisfy({ $0.reachable || !running.contains($0.id) })
       {
-        return
+        return try output.print { $0.member("changed", true) }
       }
       try await Task.sleep(for: .milliseconds(100))
     }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -29,6 +30,7 @@ struct AddressPinCommand: AsyncParsableCommand {
   @Flag(help: "Take the address on this node, which has no quorum.") var force = false
   @Flag(help: "Confirm that the other hosts are off.") var yes = false
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     guard all != (address != nil) else { throw ValidationError("Specify an address or --all.") }
@@ -62,7 +64,9 @@ struct AddressPinCommand: AsyncParsableCommand {
           + "loss of quorum, and does not fail over either: see kvctl address ls, or run kvctl "
           + "address unpin \(address)")
     }
-    try Printer.print("\(address) is pinned to node \(holder.number) and does not fail over")
+    try output.print(["\(address) is pinned to node \(holder.number) and does not fail over"]) {
+      $0.member("pinned", [address])
+    }
   }
 
   private func runWithoutQuorum() async throws {
@@ -87,10 +91,12 @@ struct AddressPinCommand: AsyncParsableCommand {
       if let error = errors[address] {
         Terminal.printError("\(address): \(error.message)")
       } else {
-        try Printer.print(
-          "\(address) is pinned on \(endpoint) until kvctl address unpin or a reboot")
+        try output.note([
+          "\(address) is pinned on \(endpoint) until kvctl address unpin or a reboot"
+        ])
       }
     }
+    try output.print { $0.member("pinned", addresses.filter { errors[$0] == nil }) }
     guard errors.isEmpty else {
       throw CommandFailure("\(errors.count) of \(addresses.count) addresses were not pinned")
     }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -24,6 +25,7 @@ struct AddressUnpinCommand: AsyncParsableCommand {
   @Flag(help: "Release the address and stop its unit on this node, which has no quorum.")
   var force = false
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func validate() throws {
     if force, hostIsOff != nil {
@@ -37,6 +39,7 @@ struct AddressUnpinCommand: AsyncParsableCommand {
     } catch let error as ClientError {
       throw error.withPinAdvice(command: "unpin", isForced: force)
     }
+    try output.print { $0.member("unpinned", address) }
   }
 
   /// Rejects `--host-is-off` if that node is not the holder, or reports that it serves the address.

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 internal import NetworkTypes
 
@@ -138,10 +139,13 @@ struct BalancerCommand: AsyncParsableCommand {
 
     @Argument(help: "Balancer name, or IP[:PORT[/PROTOCOL]].") var name: String
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
-      for _ in 0..<Limits.removalAttempts where try await remove(with: client) { return }
+      for _ in 0..<Limits.removalAttempts where try await remove(with: client) {
+        return try output.print { $0.member("name", name) }
+      }
       throw CommandFailure("the address of \(name) keeps changing: try again")
     }
 
@@ -168,12 +172,13 @@ struct BalancerCommand: AsyncParsableCommand {
         guard rest == found[0].definition,
           try await client.removeServiceAddress(unchanged: list.address(address))
         else { return false }
-        try Printer.print("removed \(address) with its last balancer")
+        try output.note(["removed \(address) with its last balancer"])
       } else if rest.balancers.isEmpty {
-        try Printer.print("\(address) stays for its other settings; kvctl address rm deletes it")
+        try output.note(["\(address) stays for its other settings; kvctl address rm deletes it"])
       } else if let source = rest.source {
-        try Printer.print(
-          "the source \(source) stays; kvctl address set \(address) --clear source removes it")
+        try output.note([
+          "the source \(source) stays; kvctl address set \(address) --clear source removes it"
+        ])
       }
       return true
     }

@@ -1,6 +1,7 @@
 internal import ArgumentParser
 internal import ClientProtocol
 internal import ClusterAdmin
+internal import JSONText
 internal import KeyValueClient
 internal import RaftTypes
 
@@ -21,12 +22,14 @@ struct BalancerDrainCommand: AsyncParsableCommand {
   @Option(help: ArgumentHelp("Longest wait. Implies --wait. Default: 5m.", valueName: "time"))
   var waitTimeout: DurationArgument?
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
     let list = try await client.serviceAddresses()
     let found = try await target.change(in: list, client) { $0.drain(target.backend) }
     if wait || waitTimeout != nil { try await waitUntilIdle(found, client) }
+    try output.print { $0.member("backend", target.backend) }
   }
 
   private func waitUntilIdle(_ found: [BalancerSelection], _ client: KeyValueClient) async throws {
@@ -69,12 +72,14 @@ struct BalancerUndrainCommand: AsyncParsableCommand {
 
   @OptionGroup var target: BackendArguments
   @OptionGroup var connection: ConnectionOptions
+  @OptionGroup var output: OutputOptions
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
     _ = try await target.change(in: client.serviceAddresses(), client) {
       $0.undrain(target.backend)
     }
+    try output.print { $0.member("backend", target.backend) }
   }
 }
 

@@ -25,6 +25,7 @@ struct NodeCommand: AsyncParsableCommand {
 
     @Argument(help: "Node ID.") var id: NodeIDArgument
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
@@ -62,6 +63,7 @@ struct NodeCommand: AsyncParsableCommand {
       } else if let obstacle = await obstacleToStopping(client) {
         Terminal.printError("warning: do not stop node \(id) yet: \(obstacle)")
       }
+      try output.print { $0.member("node", id.number) }
     }
 
     private func obstacleToStopping(_ client: KeyValueClient) async -> String? {
@@ -85,10 +87,12 @@ struct NodeCommand: AsyncParsableCommand {
 
     @Argument(help: "Node ID.") var id: NodeIDArgument
     @OptionGroup var connection: ConnectionOptions
+    @OptionGroup var output: OutputOptions
 
     func run() async throws {
       try await connection.client(dialer: Dialer()).undrainMember(
         NodeID(id.number), ifUnknown: .sendAgain)
+      try output.print { $0.member("node", id.number) }
     }
   }
 }
