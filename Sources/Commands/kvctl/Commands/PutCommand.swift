@@ -13,6 +13,9 @@ struct ValueSourceOptions: ParsableArguments {
   @Option(name: [.customShort("f"), .long], help: "Read the value from this file.")
   var file: String?
 
+  @Flag(help: "Accept empty input from - or --file, which is what a failed command leaves.")
+  var allowEmpty = false
+
   func validate() throws {
     guard (value == nil) != (file == nil) else {
       throw ValidationError(
@@ -21,10 +24,12 @@ struct ValueSourceOptions: ParsableArguments {
   }
 
   func bytes() throws(CommandFailure) -> Bytes {
-    if let path = value == "-" ? "-" : file {
-      return try InputFile(path).readAll(limit: Limits.inputBytes)
-    }
-    return Array((value ?? "").utf8)[...]
+    guard let path = value == "-" ? "-" : file else { return Array((value ?? "").utf8)[...] }
+    let bytes = try InputFile(path).readAll(limit: Limits.inputBytes)
+    guard bytes.isEmpty, !allowEmpty else { return bytes }
+    throw CommandFailure(
+      "\(path == "-" ? "standard input" : path) is empty, so nothing was written; check the "
+        + "command that produced it, or add --allow-empty to store an empty value")
   }
 }
 
