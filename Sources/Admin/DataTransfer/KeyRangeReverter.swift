@@ -47,33 +47,26 @@ package struct KeyRangeReverter {
     _ range: KeyRange, to before: () async throws -> KeyValue?,
     preview: (Bytes, Bool) throws -> Void
   ) async throws {
-    var current = client.range(RangeQuery(range: range)).makeAsyncIterator()
-    var (old, new) = (try await before(), try await current.next())
-    guard old != nil || new != nil || range == .all else {
+    let hasKeys = try await client.range(RangeQuery(range: range)).pair(with: before) {
+      key, oldItem, item in
+      guard !monitor.isInterrupted else {
+        throw CommandFailure("interrupted: \(summary); repeat the command for the rest")
+      }
+      guard oldItem?.value != item?.value else { return }
+      // Skip keys that had or have a lease, such as locks. Restoring an old lock key would create a
+      // lock that never expires, and reverting a current one would take the lock from its holder.
+      guard oldItem?.lease == nil, item?.lease == nil else {
+        leased += 1
+        return
+      }
+      try await undo(key, item, oldItem, preview)
+    }
+    guard hasKeys || range == .all else {
       let kind = range.end == .single ? "name" : "prefix"
       throw CommandFailure(
         "no key has the \(kind) \(EscapedText.string(range.start)), then or now; "
           + "nothing was changed",
         status: .negative)
-    }
-    while let key = [old?.key, new?.key].compactMap(\.self).min(by: {
-      $0.lexicographicallyPrecedes($1)
-    }) {
-      guard !monitor.isInterrupted else {
-        throw CommandFailure("interrupted: \(summary); repeat the command for the rest")
-      }
-      let oldItem = old?.key == key ? old : nil
-      let item = new?.key == key ? new : nil
-      if oldItem != nil { old = try await before() }
-      if item != nil { new = try await current.next() }
-      guard oldItem?.value != item?.value else { continue }
-      // Skip keys that had or have a lease, such as locks. Restoring an old lock key would create a
-      // lock that never expires, and reverting a current one would take the lock from its holder.
-      guard oldItem?.lease == nil, item?.lease == nil else {
-        leased += 1
-        continue
-      }
-      try await undo(key, item, oldItem, preview)
     }
     try await write()
     guard leased == 0 || range.end != .single else {

@@ -8,6 +8,9 @@ enum Limits {
   /// Maximum bytes of a value or transaction read from a file: the capacity of one log entry
   /// (`EntryFormat.payloadLimit`). The server enforces its own lower limits.
   static let inputBytes = 16 << 20
+  /// Maximum lines of two values that `diff` aligns, which takes quadratic time and memory. Beyond
+  /// that, the lines between the first and the last moved line are shown as replaced.
+  static let diffLines = 3000
   /// Maximum number of service addresses in each section of `kvctl status`, to fit one screen.
   static let maxAddressesInStatus = 5
   /// The default limit of `balancer drain --wait`, because idle connections may never close.

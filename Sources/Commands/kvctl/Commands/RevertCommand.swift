@@ -62,14 +62,8 @@ struct RevertCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
-    var past = Revision(revision ?? 0)
-    do throws(ClientError) {
-      if let at { past = try await client.moment(at: at.time).revision }
-    } catch {
-      // Exit with 1, because the usual 3 for `notFound` means that there was nothing to revert.
-      guard error.code == .notFound else { throw error }
-      throw CommandFailure(error.message)
-    }
+    let point = at.map(HistoryPoint.time) ?? .revision(revision ?? 0)
+    let past = try await point.revision(in: client)
     let range = try selection.range
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
     var reverter = KeyRangeReverter(client, isDryRun: dryRun)
