@@ -286,7 +286,7 @@ let ioTargets: [Target] = [
       "ClientProtocol", "Benchmark", "CommandOutput",
       "ClusterAdmin", "ClusterBootstrap", "CommandSupervision", "DataTransfer", "JSONText",
       "KeyValueClient", "KeyValueStore", "ProcessSupport", "LinuxNetwork", "NetworkTypes",
-      "NodeConfig",
+      "NodeConfig", "DurableFiles",
       "PosixStorage", "WriteAheadLog", "Epochs",
     ], external: arguments + nio + system + ["CBuildInfo", "CCrashReport", "CProcess"]),
   executable(

@@ -25,15 +25,17 @@ struct Kvctl: AsyncParsableCommand {
       CommandGroup(
         name: "Key-value",
         subcommands: [
-          PutCommand.self, GetCommand.self, DelCommand.self, LsCommand.self, TxnCommand.self,
-          CasCommand.self, AddCommand.self, WatchCommand.self,
+          PutCommand.self, GetCommand.self, EditCommand.self, DelCommand.self, LsCommand.self,
+          TxnCommand.self, CasCommand.self, AddCommand.self, WatchCommand.self,
         ]),
       CommandGroup(
         name: "Coordination",
-        subcommands: [LeaseCommand.self, LockCommand.self, ElectCommand.self]),
+        subcommands: [LeaseCommand.self, LockCommand.self, ElectCommand.self, LocksCommand.self]),
       CommandGroup(
         name: "History",
-        subcommands: [HistoryCommand.self, RevertCommand.self, CompactCommand.self]),
+        subcommands: [
+          HistoryCommand.self, DiffCommand.self, RevertCommand.self, CompactCommand.self,
+        ]),
       CommandGroup(name: "Usage", subcommands: [UsageCommand.self, QuotaCommand.self]),
       CommandGroup(
         name: "Bulk data",
