@@ -56,6 +56,13 @@ final class CommandTreeTests {
     }
   }
 
+  @Test("includes -o, also where a subcommand is implied")
+  func outputOption() throws {
+    for leaf in try Self.leaves() {
+      #expect(leaf.options.contains { Set($0.spellings) == ["-o", "--output"] }, "\(leaf.path)")
+    }
+  }
+
   @Test("rejects an empty value")
   func emptyOptions() throws {
     // The rest of a valid command, for the options that select keys.
@@ -115,7 +122,7 @@ final class CommandTreeTests {
     #expect(
       accepted == [
         "put key", "put value", "get key", "del key", "ls prefix", "cas key", "cas value",
-        "add key",
+        "add key", "edit key", "diff key", "locks prefix",
         "watch key", "elect value", "history key", "revert prefix", "usage prefix",
         "quota set prefix",
         "quota rm prefix", "export prefix", "role permit key", "role forbid key",
@@ -141,6 +148,8 @@ final class CommandTreeTests {
       ("revert --key users/1 --revision 2", "--single-key"),
       ("role permit web read '' --prefix", "--all"), ("role permit web read '' --end a", "--all"),
       ("restore backups --prefix a --single-key b", "one key"),
+      ("lock ls", "kvctl locks"), ("lock list --ttl 5s", "kvctl locks"),
+      ("elect ls", "kvctl locks"), ("elect list jobs/", "kvctl locks"), ("elect a", "<value>"),
     ])
   func ambiguous(line: String, advice: String) {
     #expect(rejection(HelpExampleTests.words(of: line))?.contains(advice) == true)
@@ -155,7 +164,8 @@ final class CommandTreeTests {
       "revert users/ --revision 2", "revert users/1 --prefix --revision 2",
       "revert '' --dry-run --revision 2", "role permit web read '' --prefix --all",
       "role forbid web '' --prefix", "user add ann --role a --role b", "add a -- -1",
-      "bench put -c 2 --count 5", "address set web --failback 0",
+      "bench put -c 2 --count 5", "address set web --failback 0", "lock ls -- true",
+      "elect list me -- true",
     ])
   func unambiguous(line: String) {
     #expect(rejection(HelpExampleTests.words(of: line)) == nil)
