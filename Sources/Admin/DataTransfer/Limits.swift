@@ -34,10 +34,10 @@ enum Limits {
   static let shownKeys = 10
   /// The maximum number of concurrent requests during an import: enough for the server to batch
   /// their commits, and within the size of the client's connection pool.
-  static let importRequests = 32
+  static let copyRequests = 32
   /// How many times an import tries an operation whose result a concurrent change can undo. One
   /// retry normally suffices, so repeated failures indicate a persistent cause.
-  static let importAttempts = 5
+  static let copyAttempts = 5
   /// The maximum lease TTL that a node grants: 100 years. etcd allows 285 years, so longer TTLs are
   /// capped on import.
   static let leaseSeconds: UInt64 = 3_155_760_000

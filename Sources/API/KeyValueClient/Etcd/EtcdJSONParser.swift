@@ -25,9 +25,9 @@ enum EtcdJSONParser {
     return revision
   }
 
-  static func item(_ scanner: inout JSONScanner) throws(JSONError) -> EtcdClusterReader.KeyValuePair
+  static func item(_ scanner: inout JSONScanner) throws(JSONError) -> EtcdGatewayClient.KeyValuePair
   {
-    var item = EtcdClusterReader.KeyValuePair()
+    var item = EtcdGatewayClient.KeyValuePair()
     try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "key": item.key = try scanner.readBase64()

@@ -6,7 +6,7 @@ internal import JSONText
 package struct EtcdWatchStream: Sendable {
   /// A put or deletion of one key.
   package enum KeyChangeEvent: Sendable {
-    case put(EtcdClusterReader.KeyValuePair)
+    case put(EtcdGatewayClient.KeyValuePair)
     case delete(Bytes)
   }
 
@@ -89,7 +89,7 @@ package struct EtcdWatchStream: Sendable {
     case "events":
       try scanner.beginArray()
       while try scanner.nextElement() {
-        var (item, isDeletion) = (EtcdClusterReader.KeyValuePair(), false)
+        var (item, isDeletion) = (EtcdGatewayClient.KeyValuePair(), false)
         try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           switch name {
           case "type": isDeletion = try scanner.readString() == "DELETE"

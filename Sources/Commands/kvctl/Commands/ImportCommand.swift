@@ -107,9 +107,9 @@ struct ImportCommand: AsyncParsableCommand {
         try text.contains(":")
         ? CredentialResolver.nameAndPassword(text)
         : (text, Terminal.readSecret("etcd password for \(text): "))
-      return EtcdClusterReader.UserCredentials(user: user, password: password)
+      return EtcdGatewayClient.UserCredentials(user: user, password: password)
     }
-    var importer = try await EtcdImporter(
+    var importer = try await ClusterCopier(
       from: source, encryption: encryption, login: login, to: client, prunes: prune,
       overwrites: overwrite || prune, monitor: TerminalProgressMonitor())
     InterruptSignal.watch()

@@ -4,7 +4,7 @@ internal import JSONText
 internal import Synchronization
 
 /// Reads an etcd cluster through its JSON gateway.
-package struct EtcdClusterReader: Sendable {
+package struct EtcdGatewayClient: Sendable {
   /// A key read from etcd, with its value and metadata.
   package struct KeyValuePair: Sendable {
     package var key: Bytes = []

@@ -5,7 +5,7 @@ import Testing
 @testable import KeyValueClient
 
 @Suite("Another cluster, read over etcd's API", .serialized, .realTime)
-struct EtcdClusterReaderTests {
+struct EtcdGatewayClientTests {
   @Test("a page is decoded with numbers as strings and zero fields omitted")
   func page() async throws {
     let server = try await ScriptedServer.start { _, _ in
@@ -14,7 +14,7 @@ struct EtcdClusterReaderTests {
           + #""mod_revision":"5","value":"Yg==","lease":"7587848943239472644"},{"key":"Yw=="}],"#
           + #""more":true,"count":"3"}"#)
     }
-    let page = try await EtcdClusterReader(server.endpoint, deadline: .seconds(5))
+    let page = try await EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
       .page(from: [0], at: 0, limit: 2)
     #expect(server.requestLines == ["POST /v3/kv/range"])
     #expect(page.revision == 9 && page.more)
@@ -28,7 +28,7 @@ struct EtcdClusterReaderTests {
     let server = try await ScriptedServer.start { number, _ in
       .ok(number == 0 ? #"{"ID":"5","TTL":"3","grantedTTL":"10"}"# : #"{"ID":"5","TTL":"-1"}"#)
     }
-    let source = EtcdClusterReader(server.endpoint, deadline: .seconds(5))
+    let source = EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
     #expect(try await source.timeToLive(of: 5) == 10)
     #expect(try await source.timeToLive(of: 5) == nil)
   }
@@ -39,13 +39,13 @@ struct EtcdClusterReaderTests {
       .ok(#"{"ID":"5","TTL":"-1","grantedTTL":"10"}"#)
     }
     #expect(
-      try await EtcdClusterReader(server.endpoint, deadline: .seconds(5)).timeToLive(of: 5) == 10)
+      try await EtcdGatewayClient(server.endpoint, deadline: .seconds(5)).timeToLive(of: 5) == 10)
   }
 
   @Test("a response that is not etcd's is an error, not an empty store or a missing lease")
   func incompleteResponses() async throws {
     let server = try await ScriptedServer.start { _, _ in .ok("{}") }
-    let source = EtcdClusterReader(server.endpoint, deadline: .seconds(5))
+    let source = EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
     await #expect(throws: ClientError.self) { try await source.page(from: [0], at: 0, limit: 1) }
     await #expect(throws: ClientError.self) { try await source.timeToLive(of: 5) }
     await #expect(throws: ClientError.self) { try await source.leases() }
@@ -58,7 +58,7 @@ struct EtcdClusterReaderTests {
       .reply(400, #"{"error":"\#(message)","code":11,"message":"\#(message)"}"#, headers: [])
     }
     let error = await #expect(throws: ClientError.self) {
-      try await EtcdClusterReader(server.endpoint, deadline: .seconds(5)).page(
+      try await EtcdGatewayClient(server.endpoint, deadline: .seconds(5)).page(
         from: [0], at: 2, limit: 1)
     }
     #expect(error?.code == .compacted && error?.message.hasSuffix(message) == true)
@@ -72,7 +72,7 @@ struct EtcdClusterReaderTests {
     let server = try await ScriptedServer.start { _, _ in
       .raw("HTTP/1.1 200 OK\r\nContent-Length: \(text.utf8.count)\r\n\r\n\(text)")
     }
-    let changes = try await EtcdClusterReader(server.endpoint, deadline: .seconds(5)).changes(
+    let changes = try await EtcdGatewayClient(server.endpoint, deadline: .seconds(5)).changes(
       after: 9)
     let first = try await changes.next()
     guard case .put(let item)? = first.changes.first else { return #expect(Bool(false)) }
@@ -92,7 +92,7 @@ struct EtcdClusterReaderTests {
     let server = try await ScriptedServer.start { _, _ in
       .raw("HTTP/1.1 200 OK\r\nContent-Length: \(text.utf8.count)\r\n\r\n\(text)")
     }
-    let changes = try await EtcdClusterReader(server.endpoint, deadline: .seconds(5)).changes(
+    let changes = try await EtcdGatewayClient(server.endpoint, deadline: .seconds(5)).changes(
       after: 9)
     #expect(server.requestLines == ["POST /v3/watch"])
     #expect(try await changes.next().revision == 0)

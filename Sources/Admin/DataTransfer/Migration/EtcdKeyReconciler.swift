@@ -29,8 +29,8 @@ struct EtcdKeyReconciler {
   /// The number of source keys skipped for exceeding `SizeLimits`.
   private(set) var oversized = 0
 
-  private let source: EtcdClusterReader
-  private let writer: ImportWriter
+  private let source: EtcdGatewayClient
+  private let writer: CopyWriter
   private let revision: UInt64
   private let prunes: Bool
   private let isVerifying: Bool
@@ -38,7 +38,7 @@ struct EtcdKeyReconciler {
 
   /// - Parameter isVerifying: the keys were copied before, so few differences are expected.
   init(
-    _ source: EtcdClusterReader, at revision: UInt64, to writer: ImportWriter, prunes: Bool,
+    _ source: EtcdGatewayClient, at revision: UInt64, to writer: CopyWriter, prunes: Bool,
     isVerifying: Bool, monitor: any ProgressMonitor
   ) {
     self.source = source
@@ -69,15 +69,15 @@ struct EtcdKeyReconciler {
   /// the destination are counted, and deleted if pruning is enabled.
   /// - Parameter items: All source keys from `start` up to `end`. A nil `end` means no upper bound.
   private mutating func differences(
-    _ items: [EtcdClusterReader.KeyValuePair], from start: Bytes, to end: Bytes?
-  ) async throws -> [EtcdClusterReader.KeyValuePair] {
+    _ items: [EtcdGatewayClient.KeyValuePair], from start: Bytes, to end: Bytes?
+  ) async throws -> [EtcdGatewayClient.KeyValuePair] {
     // The range bounds come from source keys, which may be longer than the destination accepts.
     // Truncating them selects the same keys, because no destination key is that long.
     let (start, end) = (start.prefix(SizeLimits.boundBytes), end?.prefix(SizeLimits.boundBytes))
     guard start != end else { return items }
     let range = KeyRange(start: start, end: end.map { .before($0) } ?? .unbounded)
     var (rest, differing, deletions) = (
-      items[...], [EtcdClusterReader.KeyValuePair](), [EtcdWatchStream.KeyChangeEvent]()
+      items[...], [EtcdGatewayClient.KeyValuePair](), [EtcdWatchStream.KeyChangeEvent]()
     )
     var destination = writer.client.range(RangeQuery(range: range)).makeAsyncIterator()
     while let present = try await destination.next() {
@@ -103,11 +103,11 @@ struct EtcdKeyReconciler {
   /// Writes the differing items to the destination. Leases cannot be read at a past revision, and a
   /// key's lease may have ended or had its ID reused since `revision`. Such a key may still exist
   /// under another lease, so its current version is read from the source.
-  private mutating func reconcile(_ differing: [EtcdClusterReader.KeyValuePair]) async throws {
+  private mutating func reconcile(_ differing: [EtcdGatewayClient.KeyValuePair]) async throws {
     let items = differing.filter { checkSize($0) }
     let ended = try await writer.leases.grantMissing(items.compactMap(\.leaseID))
     let (source, isVerifying) = (source, isVerifying)
-    let current = try await items.concurrentMap { item -> EtcdClusterReader.KeyValuePair? in
+    let current = try await items.concurrentMap { item -> EtcdGatewayClient.KeyValuePair? in
       guard let lease = item.leaseID, isVerifying || ended.contains(lease) else { return item }
       return try await source.item(item.key)
     }
@@ -129,7 +129,7 @@ struct EtcdKeyReconciler {
     }
   }
 
-  private mutating func checkSize(_ item: EtcdClusterReader.KeyValuePair) -> Bool {
+  private mutating func checkSize(_ item: EtcdGatewayClient.KeyValuePair) -> Bool {
     guard let rejection = item.sizeViolation else { return true }
     monitor.warn("skipped \(rejection)")
     oversized += 1
@@ -137,7 +137,7 @@ struct EtcdKeyReconciler {
   }
 }
 
-extension EtcdClusterReader {
+extension EtcdGatewayClient {
   func page(
     from start: Bytes, at revision: UInt64, _ size: inout AdaptivePageSize
   ) async throws(ClientError) -> KeyValuePage {

@@ -6,9 +6,9 @@ internal import RaftTypes
 
 /// Copies the keys and leases of an etcd cluster, optionally keeps replicating its changes, and
 /// verifies the result.
-package struct EtcdImporter: Sendable {
-  private let source: EtcdClusterReader
-  private let writer: ImportWriter
+package struct ClusterCopier: Sendable {
+  private let source: EtcdGatewayClient
+  private let writer: CopyWriter
   private let prunes: Bool
   private let monitor: any ProgressMonitor
   /// All of etcd's changes up to this revision have been written.
@@ -30,10 +30,10 @@ package struct EtcdImporter: Sendable {
   /// - Parameter overwrites: whether the destination's own keys and history may be lost.
   package init(
     from endpoint: Endpoint, encryption: ClientEncryption,
-    login: EtcdClusterReader.UserCredentials?,
+    login: EtcdGatewayClient.UserCredentials?,
     to client: KeyValueClient, prunes: Bool, overwrites: Bool, monitor: any ProgressMonitor
   ) async throws {
-    source = EtcdClusterReader(
+    source = EtcdGatewayClient(
       endpoint, deadline: .seconds(5), encryption: encryption, login: login)
     self.prunes = prunes
     self.monitor = monitor
@@ -69,9 +69,9 @@ package struct EtcdImporter: Sendable {
       }
     }
     let raised = Self.revision(above: newest)
-    let check = ImportOriginCheck(source: source, client: client)
+    let check = CopyOriginCheck(source: source, client: client)
     let own = overwrites ? [] : try await check.run(at: newest, raisingTo: raised)
-    writer = ImportWriter(
+    writer = CopyWriter(
       client: client, leases: LeaseMirror(source, client, replacesConflicts: prunes),
       protectedKeys: own)
     try await client.raiseRevision(to: raised)
@@ -243,7 +243,7 @@ package struct EtcdImporter: Sendable {
   }
 
   private static func readChanges(
-    of source: EtcdClusterReader, after start: UInt64, through target: UInt64,
+    of source: EtcdGatewayClient, after start: UInt64, through target: UInt64,
     _ body: (EtcdWatchBuffer.ChangeBatch) async throws -> Void
   ) async throws {
     guard start <= target else {
@@ -277,7 +277,7 @@ package struct EtcdImporter: Sendable {
   ///   newer write in etcd is an error.
   private mutating func verify(isFinal: Bool, _ report: (String) throws -> Void) async throws {
     var cause = ""
-    for attempt in 0..<Limits.importAttempts {
+    for attempt in 0..<Limits.copyAttempts {
       let losses = await leases.losses
       try await leases.synchronize(comparingTTLs: attempt == 0)
       let (pass, isComplete) = try await reconcile(isVerifying: true, isInterruptible: !isFinal)
@@ -303,7 +303,7 @@ package struct EtcdImporter: Sendable {
       }
     }
     throw CommandFailure(
-      "the copy is incomplete: after \(Limits.importAttempts) repairs, \(cause); check that this "
+      "the copy is incomplete: after \(Limits.copyAttempts) repairs, \(cause); check that this "
         + "cluster is healthy and that no other client writes to it, and repeat the import")
   }
 

@@ -5,7 +5,7 @@ internal import KeyValueClient
 internal import RaftTypes
 
 /// Writes the source's changes to the destination in order, after granting their leases.
-struct ImportWriter: Sendable {
+struct CopyWriter: Sendable {
   let client: KeyValueClient
   let leases: LeaseMirror
   /// Keys that only the destination has and that were not imported. Writing one fails the import.
@@ -13,7 +13,7 @@ struct ImportWriter: Sendable {
 
   /// Returns whether the destination's `existing` key already equals etcd's `item`, apart from its
   /// modification revision.
-  func matches(_ item: EtcdClusterReader.KeyValuePair, _ existing: KeyValue?) -> Bool {
+  func matches(_ item: EtcdGatewayClient.KeyValuePair, _ existing: KeyValue?) -> Bool {
     guard let existing, existing.value == item.value, existing.lease == item.leaseID else {
       return false
     }
@@ -52,7 +52,7 @@ struct ImportWriter: Sendable {
       } catch {
         guard error.code == .leaseNotFound else { throw error }
         failures += 1
-        guard failures < Limits.importAttempts else { throw Self.leaseExpiryFailure(error) }
+        guard failures < Limits.copyAttempts else { throw Self.leaseExpiryFailure(error) }
         try await leases.renewAll()
         ended = try await leases.grantMissing(rest.compactMap(\.lease))
       }
@@ -75,13 +75,13 @@ struct ImportWriter: Sendable {
     }
   }
 
-  private func origin(of item: EtcdClusterReader.KeyValuePair) -> ImportedKeyMetadata? {
+  private func origin(of item: EtcdGatewayClient.KeyValuePair) -> ImportedKeyMetadata? {
     guard item.createRevision > 1, item.version > 0 else { return nil }
     return ImportedKeyMetadata(createRevision: Revision(item.createRevision), version: item.version)
   }
 }
 
-extension EtcdClusterReader.KeyValuePair {
+extension EtcdGatewayClient.KeyValuePair {
   var leaseID: LeaseID? { lease == 0 ? nil : LeaseID(lease) }
 
   /// An error message if the item exceeds `SizeLimits`, or nil otherwise.

@@ -47,7 +47,7 @@ actor EtcdWatchBuffer {
 
   /// Runs `body` with a buffer that a background task fills with etcd's changes after `revision`.
   static func reading(
-    _ source: EtcdClusterReader, after revision: UInt64,
+    _ source: EtcdGatewayClient, after revision: UInt64,
     _ body: (EtcdWatchBuffer) async throws -> Void
   ) async throws {
     let (watch, buffer) = (try await source.changes(after: revision), EtcdWatchBuffer())

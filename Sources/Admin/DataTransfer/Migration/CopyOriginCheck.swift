@@ -8,10 +8,10 @@ internal import RaftTypes
 ///
 /// An import leaves no marker. But an imported key keeps its create revision and version from the
 /// source, so the source's history shows whether the key came from there.
-struct ImportOriginCheck {
-  private typealias Pair = (present: KeyValue, item: EtcdClusterReader.KeyValuePair)
+struct CopyOriginCheck {
+  private typealias Pair = (present: KeyValue, item: EtcdGatewayClient.KeyValuePair)
 
-  let source: EtcdClusterReader
+  let source: EtcdGatewayClient
   let client: KeyValueClient
 
   /// - Parameter raised: The revision to which the import raises the destination's.
@@ -21,7 +21,7 @@ struct ImportOriginCheck {
     let oldest = try await client.node().oldestRevision ?? Revision(1)
     var (own, conflicts) = (Set<Bytes>(), EtcdKeyReconciler.KeyCountWithExamples())
     var (creations, hasOldValues) = (Set<Revision>(), false)
-    var (items, hasMore) = (ArraySlice<EtcdClusterReader.KeyValuePair>(), true)
+    var (items, hasMore) = (ArraySlice<EtcdGatewayClient.KeyValuePair>(), true)
     var (size, differing) = (AdaptivePageSize(), [Pair]())
     for try await present in client.range(RangeQuery(range: .all)) {
       if current < raised, present.modRevision >= oldest {
@@ -36,7 +36,7 @@ struct ImportOriginCheck {
       if let item = items.first, item.key == present.key {
         guard item.value != present.value || item.leaseID != present.lease else { continue }
         differing.append((present, item))
-        guard differing.count == Limits.importRequests else { continue }
+        guard differing.count == Limits.copyRequests else { continue }
         for key in try await foreignKeys(of: differing) { conflicts.add(key) }
         differing = []
       } else if !present.looksImported {
@@ -70,7 +70,7 @@ struct ImportOriginCheck {
   }
 
   /// Whether `present` is an earlier state of the source's `item`.
-  private func isCopy(_ present: KeyValue, of item: EtcdClusterReader.KeyValuePair) async throws
+  private func isCopy(_ present: KeyValue, of item: EtcdGatewayClient.KeyValuePair) async throws
     -> Bool
   {
     let copy = (present.createRevision.number, present.version)

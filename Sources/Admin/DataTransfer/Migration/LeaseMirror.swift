@@ -20,7 +20,7 @@ actor LeaseMirror {
     var renewalInterval: Duration { min(.seconds(seconds) / 3, Limits.leaseRenewalInterval) }
   }
 
-  private let source: EtcdClusterReader
+  private let source: EtcdGatewayClient
   private let client: KeyValueClient
   private let replacesConflicts: Bool
   private var copies: [LeaseID: MirroredLease] = [:]
@@ -31,7 +31,7 @@ actor LeaseMirror {
 
   /// - Parameter replacesConflicts: what to do if an unrelated destination lease has the same ID as
   ///   a source lease. If true, the destination lease is revoked; if false, the import fails.
-  init(_ source: EtcdClusterReader, _ client: KeyValueClient, replacesConflicts: Bool) {
+  init(_ source: EtcdGatewayClient, _ client: KeyValueClient, replacesConflicts: Bool) {
     self.source = source
     self.client = client
     self.replacesConflicts = replacesConflicts
@@ -81,7 +81,7 @@ actor LeaseMirror {
   }
 
   private func grant(_ id: LeaseID, seconds: UInt64) async throws {
-    for _ in 0..<Limits.importAttempts {
+    for _ in 0..<Limits.copyAttempts {
       let start = ContinuousClock.now
       if try await !client.copyLease(id, seconds: seconds) {
         guard let existing = try await client.lease(id) else { continue }
