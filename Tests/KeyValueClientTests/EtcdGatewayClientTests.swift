@@ -29,8 +29,8 @@ struct EtcdGatewayClientTests {
       .ok(number == 0 ? #"{"ID":"5","TTL":"3","grantedTTL":"10"}"# : #"{"ID":"5","TTL":"-1"}"#)
     }
     let source = EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
-    #expect(try await source.timeToLive(of: 5) == 10)
-    #expect(try await source.timeToLive(of: 5) == nil)
+    #expect(try await source.lease(LeaseID(5))?.seconds == 10)
+    #expect(try await source.lease(LeaseID(5)) == nil)
   }
 
   @Test("an overdue lease exists until etcd revokes it")
@@ -39,7 +39,25 @@ struct EtcdGatewayClientTests {
       .ok(#"{"ID":"5","TTL":"-1","grantedTTL":"10"}"#)
     }
     #expect(
-      try await EtcdGatewayClient(server.endpoint, deadline: .seconds(5)).timeToLive(of: 5) == 10)
+      try await EtcdGatewayClient(server.endpoint, deadline: .seconds(5)).lease(LeaseID(5))?.seconds
+        == 10)
+  }
+
+  @Test("a lease of Quoin's that is shorter than a second exists")
+  func shortLease() async throws {
+    let server = try await ScriptedServer.start { _, _ in .ok(#"{"ID":"5"}"#) }
+    let source = EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
+    #expect(try await source.lease(LeaseID(5))?.seconds == 0)
+  }
+
+  @Test("a renewal that etcd responds to only in part is sent again")
+  func partialRenewal() async throws {
+    let first = #"{"result":{"ID":"5","TTL":"9"}}"# + "\n"
+    let server = try await ScriptedServer.start { number, _ in
+      .ok(number == 0 ? first : first + #"{"result":{"ID":"6"}}"#)
+    }
+    let etcd = EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
+    #expect(try await etcd.renewLeases([LeaseID(5), LeaseID(6)]) == [LeaseID(6)])
   }
 
   @Test("a response that is not etcd's is an error, not an empty store or a missing lease")
@@ -47,7 +65,7 @@ struct EtcdGatewayClientTests {
     let server = try await ScriptedServer.start { _, _ in .ok("{}") }
     let source = EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
     await #expect(throws: ClientError.self) { try await source.page(from: [0], at: 0, limit: 1) }
-    await #expect(throws: ClientError.self) { try await source.timeToLive(of: 5) }
+    await #expect(throws: ClientError.self) { try await source.lease(LeaseID(5)) }
     await #expect(throws: ClientError.self) { try await source.leases() }
   }
 

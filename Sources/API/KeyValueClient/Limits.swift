@@ -12,9 +12,9 @@ enum Limits {
   static let plainTextBytes = 64
   /// The idle timeout of an etcd watch. etcd sends a progress notification every ten minutes.
   static let etcdIdleTimeout: Duration = .seconds(1500)
-  /// Extra time allowed for etcd's response to a lease list request. The list is not paginated, and
-  /// a million leases take several seconds.
-  static let etcdLeaseListExtraTime: Duration = .seconds(5)
+  /// Extra time allowed for etcd's response to a write, which may wait for a slow disk, or to a
+  /// lease list request. The list is not paginated, and a million leases take several seconds.
+  static let etcdExtraTime: Duration = .seconds(5)
   /// Maximum number of characters shown from an etcd error message. Genuine etcd messages have
   /// fewer than 100.
   static let etcdMessageLength = 300

@@ -23,6 +23,9 @@ enum EtcdErrorReplyParser {
       case "etcdserver: mvcc: required revision has been compacted": .compacted
       case "etcdserver: mvcc: required revision is a future revision": .futureRevision
       case "etcdserver: lease already exists": .leaseExists
+      case "etcdserver: requested lease not found": .leaseNotFound
+      case "etcdserver: request is too large": .tooLarge
+      case "etcdserver: invalid auth token": .unauthenticated
       case "etcdserver: permission denied": .permissionDenied
       default: byStatus.code
       }
@@ -31,6 +34,6 @@ enum EtcdErrorReplyParser {
     }
     return ClientError(
       code, "\(endpoint): \(String(String.UnicodeScalarView(shown)))", outcome: byStatus.outcome,
-      retryable: byStatus.retryable)
+      retryable: byStatus.retryable && code != .leaseNotFound)
   }
 }

@@ -3,7 +3,7 @@ package import ClientProtocol
 internal import JSONText
 internal import Synchronization
 
-/// Reads an etcd cluster through its JSON gateway.
+/// A client of etcd's JSON gateway, which Quoin serves too.
 package struct EtcdGatewayClient: Sendable {
   /// A key read from etcd, with its value and metadata.
   package struct KeyValuePair: Sendable {
@@ -26,8 +26,13 @@ package struct EtcdGatewayClient: Sendable {
     package var more = false
   }
 
+  /// A lease's granted TTL, and its keys if they were requested.
+  package struct Lease: Sendable {
+    package var seconds: UInt64 = 0
+    package var keys: [Bytes] = []
+  }
+
   private let client: KeyValueClient
-  private let endpoint: Endpoint
   private let login: UserCredentials?
 
   /// The credentials and cached token of an etcd user.
@@ -50,11 +55,24 @@ package struct EtcdGatewayClient: Sendable {
     login: UserCredentials? = nil
   ) {
     self.login = login
-    self.endpoint = endpoint
     var configuration = ClientConfiguration(endpoints: [endpoint], deadline: deadline)
     configuration.encryption = encryption
     configuration.isExternalCluster = true
     client = KeyValueClient(configuration)
+  }
+
+  /// Uses the endpoints, certificates and credentials of a Quoin client.
+  package init(_ client: KeyValueClient) {
+    self.client = client
+    login = nil
+  }
+
+  /// Whether this client logs in, which the gateway requires if authentication is enabled.
+  package var logsIn: Bool { login != nil }
+
+  /// The endpoint that responded last, or else the first.
+  package var endpoint: Endpoint {
+    client.preferredEndpoint.current(at: .now) ?? client.configuration.endpoints[0]
   }
 
   /// Logs in to etcd, then caches and returns the new token. Returns nil if no credentials are
@@ -63,23 +81,20 @@ package struct EtcdGatewayClient: Sendable {
   package func authenticate() async throws(ClientError) -> String? {
     guard let login else { return nil }
     let token = try await send("/v3/auth/authenticate", login.body, token: nil) {
-      name, scanner, token throws(JSONError) in
-      guard name == "token" else { return false }
-      token = try scanner.readString()
-      return true
-    } into: {
-      ""
+      reply throws(ReplyDecodingError) in
+      try JSONReplyParser.document(reply, JSONReplyParser.token)
     }
     login.token.withLock { $0 = token }
     return token
   }
 
-  /// Reads up to `limit` keys, beginning at `start`, as of `revision`.
+  /// Reads up to `limit` keys from `start` up to `end`, as of `revision`.
   package func page(
-    from start: Bytes, at revision: UInt64, limit: Int
+    from start: Bytes, to end: Bytes? = nil, at revision: UInt64, limit: Int
   ) async throws(ClientError) -> KeyValuePage {
     let body = """
-      {"key":"\(Self.base64(start))","range_end":"AA==","limit":\(limit),"revision":\(revision)}
+      {"key":"\(Self.base64(start))","range_end":"\(Self.base64(end ?? [0]))","limit":\(limit),\
+      "revision":\(revision)}
       """
     return try await range(body)
   }
@@ -100,7 +115,7 @@ package struct EtcdGatewayClient: Sendable {
   private func range(_ body: String) async throws(ClientError) -> KeyValuePage {
     let page = try await query("/v3/kv/range", body) { name, scanner, page throws(JSONError) in
       switch name {
-      case "header": page.revision = try EtcdJSONParser.revision(&scanner)
+      case "header": page.revision = try EtcdJSONParser.number(named: "revision", &scanner)
       case "more": page.more = try scanner.readBool()
       case "kvs":
         try scanner.beginArray()
@@ -123,14 +138,14 @@ package struct EtcdGatewayClient: Sendable {
     // to make the member catch up.
     _ = try await revision()
     let (ids, hasHeader) = try await query(
-      "/v3/kv/lease/leases", "{}", wait: Limits.etcdLeaseListExtraTime
+      "/v3/kv/lease/leases", "{}", wait: Limits.etcdExtraTime
     ) {
       name, scanner, found throws(JSONError) in
       if name == "header" { found.1 = true }
       guard name == "leases" else { return false }
       try scanner.beginArray()
       while try scanner.nextElement() {
-        found.0.append(try JSONReplyParser.member("ID", &scanner, EtcdJSONParser.number))
+        found.0.append(try EtcdJSONParser.number(named: "ID", &scanner))
       }
       return true
     } into: {
@@ -140,26 +155,29 @@ package struct EtcdGatewayClient: Sendable {
     return ids
   }
 
-  /// Returns the lease's granted TTL in seconds, or nil if the lease does not exist.
+  /// Returns nil if the lease does not exist.
   ///
   /// A lease whose TTL has run out counts as existing until etcd revokes it, because it still has
   /// its keys and a leader change would restart its TTL.
-  package func timeToLive(of lease: UInt64) async throws(ClientError) -> UInt64? {
-    let (granted, remaining) = try await query(
-      "/v3/kv/lease/timetolive", #"{"ID":"\#(Int64(bitPattern: lease))"}"#
+  package func lease(_ id: LeaseID, withKeys: Bool = false) async throws(ClientError) -> Lease? {
+    let (lease, remaining, hasID) = try await query(
+      "/v3/kv/lease/timetolive", #"{"ID":"\#(id.signed)","keys":\#(withKeys)}"#
     ) { name, scanner, found throws(JSONError) in
       switch name {
-      case "grantedTTL": found.0 = try EtcdJSONParser.number(&scanner)
+      case "grantedTTL": found.0.seconds = try EtcdJSONParser.number(&scanner)
+      case "keys": found.0.keys = try JSONReplyParser.array(&scanner, of: EtcdJSONParser.bytes)
       case "TTL": found.1 = Int64(bitPattern: try EtcdJSONParser.number(&scanner))
+      case "ID": found.2 = try EtcdJSONParser.number(&scanner) == id.number
       default: return false
       }
       return true
     } into: {
-      (UInt64(0), Int64(0))
+      (Lease(), Int64(0), false)
     }
-    if granted > 0 { return granted }
-    guard remaining == -1 else { throw incompleteResponseError("lease TTL") }
-    return nil
+    guard lease.seconds > 0 || remaining != -1 else { return nil }
+    // Quoin reports a TTL of less than a second as 0.
+    guard lease.seconds > 0 || hasID else { throw incompleteResponseError("lease TTL") }
+    return lease
   }
 
   /// Returns the error for a response that lacks a mandatory field. Since etcd omits empty fields,
@@ -179,7 +197,10 @@ package struct EtcdGatewayClient: Sendable {
       """
     // Get a fresh token first: for a watch, etcd reports an expired token inside the stream instead
     // of failing the request.
-    let token = try await authenticate()
+    let token = try await authenticate() ?? client.configuration.authorization
+    // A read finds an endpoint that works.
+    if client.configuration.endpoints.count > 1 { _ = try await self.revision() }
+    let endpoint = endpoint
     do throws(RequestAttemptError) {
       let stream = try await HTTPLineStream.open(
         "/v3/watch", body: Array(body.utf8)[...], at: endpoint, on: client.group,
@@ -191,35 +212,14 @@ package struct EtcdGatewayClient: Sendable {
     }
   }
 
-  private func query<Response>(
+  /// Sends a read, and passes each member of the response to `read`.
+  func query<Response>(
     _ path: String, _ body: String, wait: Duration = .zero,
     _ read: (String, inout JSONScanner, inout Response) throws(JSONError) -> Bool,
     into empty: () -> Response
   ) async throws(ClientError) -> Response {
-    let (body, token) = (Array(body.utf8), login?.token.withLock { $0 })
-    do throws(ClientError) {
-      return try await send(path, body, token: token, wait: wait, read, into: empty)
-    } catch {
-      // The token may have expired or been invalidated by an etcd restart, so log in again and
-      // retry once.
-      guard login != nil, error.code == .badRequest else { throw error }
-      return try await send(
-        path, body, token: try await authenticate(), wait: wait, read, into: empty)
-    }
-  }
-
-  private func send<Response>(
-    _ path: String, _ body: [UInt8], token: String?, wait: Duration = .zero,
-    _ read: (String, inout JSONScanner, inout Response) throws(JSONError) -> Bool,
-    into empty: () -> Response
-  ) async throws(ClientError) -> Response {
-    var request = HTTPRequest(.post, path, body: body[...])
-    // Send the bare token, because etcd 3.4 does not accept a `Bearer` prefix.
-    if let token { request.headers = [("Authorization", token)] }
-    request.acceptsTimeoutParameter = false
-    request.wait = wait
-    return try await client.perform(request, .read) { reply throws(ReplyDecodingError) in
-      try JSONReplyParser.document(reply.body) { scanner throws(JSONError) in
+    try await call(path, body, .read, wait: wait) { reply throws(ReplyDecodingError) in
+      try JSONReplyParser.document(reply) { scanner throws(JSONError) in
         var response = empty()
         try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
           try read(name, &scanner, &response)
@@ -229,7 +229,46 @@ package struct EtcdGatewayClient: Sendable {
     }
   }
 
-  private static func base64(_ bytes: Bytes) -> String {
+  /// Sends a write that is safe to repeat.
+  func write(_ path: String, _ body: String) async throws(ClientError) {
+    try await call(path, body, .write(ifUnknown: .sendAgain), wait: Limits.etcdExtraTime) { _ in }
+  }
+
+  func call<Response>(
+    _ path: String, _ body: String, _ policy: RequestRetryPolicy, wait: Duration = .zero,
+    _ decode: ([UInt8]) throws(ReplyDecodingError) -> Response
+  ) async throws(ClientError) -> Response {
+    let (body, token) = (Array(body.utf8), login?.token.withLock { $0 })
+    do throws(ClientError) {
+      return try await send(path, body, policy, token: token, wait: wait, decode)
+    } catch {
+      // The token may have expired or been invalidated by an etcd restart, so log in again and
+      // retry once.
+      guard login != nil, [.badRequest, .unauthenticated].contains(error.code) else { throw error }
+      return try await send(path, body, policy, token: try await authenticate(), wait: wait, decode)
+    }
+  }
+
+  private func send<Response>(
+    _ path: String, _ body: [UInt8], _ policy: RequestRetryPolicy = .read, token: String?,
+    wait: Duration = .zero, _ decode: ([UInt8]) throws(ReplyDecodingError) -> Response
+  ) async throws(ClientError) -> Response {
+    var request = HTTPRequest(.post, path, body: body[...])
+    // Send the bare token, because etcd 3.4 does not accept a `Bearer` prefix.
+    if let token { request.headers = [("Authorization", token)] }
+    request.acceptsTimeoutParameter = false
+    request.wait = wait
+    return try await client.perform(request, policy) { reply throws(ReplyDecodingError) in
+      try decode(reply.body)
+    }
+  }
+
+  static func base64(_ bytes: Bytes) -> String {
     String(decoding: Base64.encoded(bytes), as: UTF8.self)
   }
+}
+
+extension LeaseID {
+  /// etcd's lease IDs are signed.
+  var signed: Int64 { Int64(bitPattern: number) }
 }

@@ -1,3 +1,4 @@
+internal import BinaryCodec
 internal import ClientProtocol
 internal import JSONText
 
@@ -14,15 +15,20 @@ enum EtcdJSONParser {
     return number
   }
 
-  /// Parses a response header and returns its revision.
-  static func revision(_ scanner: inout JSONScanner) throws(JSONError) -> UInt64 {
-    var revision: UInt64 = 0
+  static func bytes(_ scanner: inout JSONScanner) throws(JSONError) -> Bytes {
+    try scanner.readBase64()
+  }
+
+  /// Parses an object and returns one of its numbers.
+  static func number(named wanted: String, _ scanner: inout JSONScanner) throws(JSONError) -> UInt64
+  {
+    var found: UInt64 = 0
     try JSONReplyParser.members(&scanner) { name, scanner throws(JSONError) in
-      guard name == "revision" else { return false }
-      revision = try number(&scanner)
+      guard name == wanted else { return false }
+      found = try number(&scanner)
       return true
     }
-    return revision
+    return found
   }
 
   static func item(_ scanner: inout JSONScanner) throws(JSONError) -> EtcdGatewayClient.KeyValuePair

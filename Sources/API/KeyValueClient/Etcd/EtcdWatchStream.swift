@@ -81,7 +81,7 @@ package struct EtcdWatchStream: Sendable {
     _ name: String, _ scanner: inout JSONScanner, into batch: inout ChangeBatch
   ) throws(JSONError) -> Bool {
     switch name {
-    case "header": batch.revision = try EtcdJSONParser.revision(&scanner)
+    case "header": batch.revision = try EtcdJSONParser.number(named: "revision", &scanner)
     case "created": batch.isCreated = try scanner.readBool()
     case "fragment": batch.isFragment = try scanner.readBool()
     case "canceled": batch.isCanceled = try scanner.readBool()

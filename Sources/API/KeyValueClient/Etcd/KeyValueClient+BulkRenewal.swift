@@ -2,22 +2,6 @@ package import ClientProtocol
 internal import JSONText
 
 extension KeyValueClient {
-  /// Grants a lease with the ID that it has in another cluster. Uses the etcd-compatible route,
-  /// because the native API cannot choose a lease's ID.
-  /// - Returns: false if a lease with this ID exists, possibly from a retry of this request.
-  package func copyLease(_ id: LeaseID, seconds: UInt64) async throws(ClientError) -> Bool {
-    let body = #"{"ID":"\#(Int64(bitPattern: id.number))","TTL":"\#(seconds)"}"#
-    var request = HTTPRequest(.post, "/v3/lease/grant", body: Array(body.utf8)[...])
-    request.acceptsTimeoutParameter = false
-    do throws(ClientError) {
-      try await perform(request, .write(ifUnknown: .sendAgain)) { _ throws(ReplyDecodingError) in }
-      return true
-    } catch {
-      guard error.code == .leaseExists else { throw error }
-      return false
-    }
-  }
-
   /// Renews several leases with a single log entry.
   /// - Returns: the IDs of the leases that had already expired or been revoked.
   package func renewLeases(_ ids: [LeaseID]) async throws(ClientError) -> [LeaseID] {

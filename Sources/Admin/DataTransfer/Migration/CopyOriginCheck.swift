@@ -4,64 +4,71 @@ internal import ClientProtocol
 internal import KeyValueClient
 internal import RaftTypes
 
-/// Checks, before an import writes anything, that it would overwrite only previously imported data.
+/// Checks, before anything is written, that a copy would overwrite only previously imported data.
 ///
 /// An import leaves no marker. But an imported key keeps its create revision and version from the
-/// source, so the source's history shows whether the key came from there.
+/// source, so the source's history shows whether the key came from there. An exported key keeps
+/// neither, so in etcd every key that differs counts as etcd's own.
 struct CopyOriginCheck {
-  private typealias Pair = (present: KeyValue, item: EtcdGatewayClient.KeyValuePair)
+  private typealias Item = EtcdGatewayClient.KeyValuePair
+  private typealias Pair = (present: Item, item: Item)
 
   let source: EtcdGatewayClient
-  let client: KeyValueClient
+  let destination: CopyDestination
 
-  /// - Parameter raised: The revision to which the import raises the destination's.
+  /// - Parameter raised: The revision to which an import raises the destination's.
   /// - Returns: The keys that only the destination has, and that were not imported.
-  func run(at revision: UInt64, raisingTo raised: Revision) async throws -> Set<Bytes> {
-    let current = try await client.status().revision
-    let oldest = try await client.node().oldestRevision ?? Revision(1)
+  func run(at revision: UInt64, raisingTo raised: UInt64) async throws -> Set<Bytes> {
+    let current = try await destination.api.revision()
+    let oldest = try await destination.quoin?.node().oldestRevision?.number ?? 1
+    let discardsHistory = !destination.isEtcd && current < raised
     var (own, conflicts) = (Set<Bytes>(), EtcdKeyReconciler.KeyCountWithExamples())
-    var (creations, hasOldValues) = (Set<Revision>(), false)
-    var (items, hasMore) = (ArraySlice<EtcdGatewayClient.KeyValuePair>(), true)
+    var (creations, hasOldValues) = (Set<UInt64>(), false)
+    var (items, hasMore) = (ArraySlice<Item>(), true)
     var (size, differing) = (AdaptivePageSize(), [Pair]())
-    for try await present in client.range(RangeQuery(range: .all)) {
-      if current < raised, present.modRevision >= oldest {
+    var cursor = KeyCursor(destination.api, from: [0])
+    while let present = try await cursor.next() {
+      if discardsHistory, present.revision >= oldest {
         hasOldValues = hasOldValues || present.version > 1
-        if present.modRevision > oldest { creations.insert(present.modRevision) }
+        if present.revision > oldest { creations.insert(present.revision) }
       }
       items = items.drop { $0.key.lexicographicallyPrecedes(present.key) }
       if items.isEmpty, hasMore {
-        let page = try await source.page(from: present.key, at: revision, &size)
+        let page = try await source.page(
+          from: present.key.prefix(SizeLimits.boundBytes), at: revision, &size)
         (items, hasMore) = (page.items[...], page.more)
       }
       if let item = items.first, item.key == present.key {
-        guard item.value != present.value || item.leaseID != present.lease else { continue }
+        guard item.value != present.value || item.lease != present.lease else { continue }
         differing.append((present, item))
         guard differing.count == Limits.copyRequests else { continue }
         for key in try await foreignKeys(of: differing) { conflicts.add(key) }
         differing = []
-      } else if !present.looksImported {
-        own.insert(Bytes(Array(present.key)))
+      } else if !destination.looksImported(present) {
+        own.insert(present.key)
       }
     }
     for key in try await foreignKeys(of: differing) { conflicts.add(key) }
     guard conflicts.count == 0 else {
-      throw Self.rejection(
-        "overwrite \(NumberFormat.counted(conflicts.count, "key")) that did not come from this "
-          + "etcd: \(conflicts.text)")
+      let origin = destination.isEtcd ? "etcd has with other data" : "did not come from this etcd"
+      throw rejection(
+        "overwrite \(NumberFormat.counted(conflicts.count, "key")) that \(origin): "
+          + conflicts.text
+      )
     }
     // Nothing is lost if each retained revision has only created a key that still exists.
-    let isLossless = !hasOldValues && current.number <= oldest.number + UInt64(creations.count)
-    guard current >= raised || isLossless else {
-      throw Self.rejection(
-        "discard this cluster's history, which has overwritten or deleted values")
+    let isLossless = !hasOldValues && current <= oldest + UInt64(creations.count)
+    guard !discardsHistory || isLossless else {
+      throw rejection("discard this cluster's history, which has overwritten or deleted values")
     }
     return own
   }
 
-  private static func rejection(_ effect: String) -> CommandFailure {
-    CommandFailure(
-      "the import would \(effect); check the destination, or pass --overwrite; nothing was changed",
-      status: .usage)
+  private func rejection(_ effect: String) -> CommandFailure {
+    let option = destination.isEtcd ? "--overwrite (--prune, over an earlier copy)" : "--overwrite"
+    return CommandFailure(
+      "the \(destination.command) would \(effect); check the destination, or pass \(option); "
+        + "nothing was changed", status: .usage)
   }
 
   private func foreignKeys(of pairs: [Pair]) async throws -> [Bytes] {
@@ -70,11 +77,11 @@ struct CopyOriginCheck {
   }
 
   /// Whether `present` is an earlier state of the source's `item`.
-  private func isCopy(_ present: KeyValue, of item: EtcdGatewayClient.KeyValuePair) async throws
-    -> Bool
-  {
-    let copy = (present.createRevision.number, present.version)
-    guard present.looksImported, copy < (item.createRevision, item.version) else { return false }
+  private func isCopy(_ present: Item, of item: Item) async throws -> Bool {
+    let copy = (present.createRevision, present.version)
+    guard destination.looksImported(present), copy < (item.createRevision, item.version) else {
+      return false
+    }
     // Bisect the source's history for that version. If it is compacted, the metadata must suffice.
     var (low, high, isCompacted) = (copy.0, item.revision, false)
     while low < high {
@@ -95,10 +102,4 @@ struct CopyOriginCheck {
     }
     return isCompacted
   }
-}
-
-extension KeyValue {
-  /// An imported key keeps the source's create revision, which is at least `Limits.revisionGap`
-  /// below its modification revision in the destination.
-  var looksImported: Bool { modRevision.number >= createRevision.number + Limits.revisionGap }
 }

@@ -6,38 +6,51 @@ internal import RaftTypes
 
 /// Writes the source's changes to the destination in order, after granting their leases.
 struct CopyWriter: Sendable {
-  let client: KeyValueClient
+  let destination: CopyDestination
   let leases: LeaseMirror
-  /// Keys that only the destination has and that were not imported. Writing one fails the import.
+  /// Keys that only the destination has and that were not imported. Writing one fails the copy.
   let protectedKeys: Set<Bytes>
 
-  /// Returns whether the destination's `existing` key already equals etcd's `item`, apart from its
-  /// modification revision.
-  func matches(_ item: EtcdGatewayClient.KeyValuePair, _ existing: KeyValue?) -> Bool {
-    guard let existing, existing.value == item.value, existing.lease == item.leaseID else {
-      return false
-    }
-    return origin(of: item).map {
-      $0.createRevision == existing.createRevision && $0.version == existing.version
-    } ?? true
+  /// Returns whether the destination's `existing` key is up to date with the source's `item`.
+  func matches(
+    _ item: EtcdGatewayClient.KeyValuePair, _ existing: EtcdGatewayClient.KeyValuePair
+  ) -> Bool {
+    guard existing.value == item.value, existing.lease == item.lease else { return false }
+    // An etcd that was restored from before the import has equal keys with lower revisions.
+    if destination.isEtcd { return existing.revision >= item.revision }
+    return origin(of: item) == nil
+      || (item.createRevision, item.version) == (existing.createRevision, existing.version)
   }
 
   /// Writes the changes in batched transactions. Skips changes that exceed `SizeLimits`. Also skips
-  /// puts whose lease has ended in etcd, because etcd has since deleted or overwritten those keys.
+  /// puts whose lease has ended in the source, which has since deleted or overwritten those keys.
+  /// - Parameter areEvents: whether the changes continue what the destination has, so that only a
+  ///   put of version 1 creates a key.
   /// - Returns: the keys that were skipped because their lease has ended.
   @discardableResult
-  func write(_ changes: [EtcdWatchStream.KeyChangeEvent]) async throws -> [Bytes] {
-    var rest = changes.map(translate).filter { $0.sizeViolation() == nil }[...]
+  func write(
+    _ changes: [EtcdWatchStream.KeyChangeEvent], areEvents: Bool = false
+  ) async throws -> [Bytes] {
+    var rest = changes.map(translate).filter { destination.isEtcd || $0.sizeViolation() == nil }[
+      ...]
     if let own = rest.first(where: { protectedKeys.contains($0.key) }) {
       throw CommandFailure(
-        "the copy is incomplete: etcd has written \(WriteBatch.KeyWrite.quoted(own.key)), which is "
-          + "one of this cluster's own keys; delete it, or repeat the import with --overwrite")
+        "the copy is incomplete: \(destination.sourceName) has written "
+          + "\(WriteBatch.KeyWrite.quoted(own.key)), which is one of \(destination.name)'s own "
+          + "keys; delete it, or repeat the \(destination.command) with --overwrite")
     }
     var ended = try await leases.grantMissing(rest.compactMap(\.lease))
     var (skipped, failures) = ([Bytes](), 0)
     while !rest.isEmpty {
       var (batch, next, skippedInBatch) = (WriteBatch(), rest, [Bytes]())
+      var queues = Set<Bytes>()
       while let write = next.first, batch.hasRoom(for: write) {
+        // Two waiters for a lock that were created at one revision would both hold it.
+        if destination.isEtcd, write.lease != nil, !areEvents || write.origin?.version == 1,
+          let queue = LockOrder.queue(of: write.key), !queues.insert(queue).inserted
+        {
+          break
+        }
         next.removeFirst()
         if write.lease.map(ended.contains) == true {
           skippedInBatch.append(write.key)
@@ -45,14 +58,13 @@ struct CopyWriter: Sendable {
           batch.append(write)
         }
       }
-      do throws(ClientError) {
-        if !batch.isEmpty { try await client.transact(batch.transaction, ifUnknown: .sendAgain) }
+      do {
+        if !batch.isEmpty { try await destination.write(batch) }
         (rest, failures) = (next, 0)
         skipped += skippedInBatch
-      } catch {
-        guard error.code == .leaseNotFound else { throw error }
+      } catch let error as ClientError where error.code == .leaseNotFound {
         failures += 1
-        guard failures < Limits.copyAttempts else { throw Self.leaseExpiryFailure(error) }
+        guard failures < Limits.copyAttempts else { throw leaseExpiryFailure(error) }
         try await leases.renewAll()
         ended = try await leases.grantMissing(rest.compactMap(\.lease))
       }
@@ -60,10 +72,11 @@ struct CopyWriter: Sendable {
     return skipped
   }
 
-  private static func leaseExpiryFailure(_ error: ClientError) -> CommandFailure {
+  private func leaseExpiryFailure(_ error: ClientError) -> CommandFailure {
     CommandFailure(
-      "copied leases expire before their keys can be written (\(error.message)); check the "
-        + "cluster's latency with kvctl status, and repeat the import", status: .unavailable)
+      "copied leases expire before their keys can be written (\(error.message)); check "
+        + "\(destination.name)'s latency, and repeat the \(destination.command)",
+      status: .unavailable)
   }
 
   private func translate(_ change: EtcdWatchStream.KeyChangeEvent) -> WriteBatch.KeyWrite {

@@ -3,8 +3,8 @@ internal import BinaryCodec
 internal import ClientProtocol
 internal import KeyValueClient
 
-/// Compares all of etcd's keys at one revision with the destination's, and writes those that
-/// differ. An import uses it for the initial copy, for repairs and for verification.
+/// Compares all of the source's keys at one revision with the destination's, and writes those that
+/// differ. It serves the initial copy, repairs and verification.
 struct EtcdKeyReconciler {
   /// Counts keys, and keeps the first few for a message.
   struct KeyCountWithExamples {
@@ -29,6 +29,7 @@ struct EtcdKeyReconciler {
   /// The number of source keys skipped for exceeding `SizeLimits`.
   private(set) var oversized = 0
 
+  private var lockOrder = LockOrder()
   private let source: EtcdGatewayClient
   private let writer: CopyWriter
   private let revision: UInt64
@@ -56,48 +57,76 @@ struct EtcdKeyReconciler {
     while !isInterrupted() {
       let page = try await source.page(from: start, at: revision, &size)
       let end = page.more ? page.items.last.map { $0.key + [0] } : nil
-      try await reconcile(try await differences(page.items, from: start, to: end))
-      monitor.update(
-        share: nil, "\(isVerifying ? "verified " : "")\(NumberFormat.grouped(copied)) keys")
-      guard let end else { return true }
+      try await reconcile(try await differences(page.items, from: start, to: end, size: size))
+      guard let end else { return try await reconcileLockQueues(isInterrupted: isInterrupted) }
       start = end
     }
     return false
+  }
+
+  /// Writes the keys that were set aside in `lockOrder`.
+  private mutating func reconcileLockQueues(isInterrupted: () -> Bool) async throws -> Bool {
+    // A key that a verification misses has usually just expired, and keeps no place in its queue.
+    let plan = lockOrder.plan(reservingPlaces: !isVerifying)
+    copied += plan.unchanged
+    try await writer.write(plan.misplaced.map { .delete($0) })
+    for first in stride(from: 0, to: plan.writes.count, by: Limits.copyRequests) {
+      guard !isInterrupted() else { return false }
+      let items = try await plan.writes[first...].prefix(Limits.copyRequests).concurrentMap {
+        [source, revision] in try await source.item($0, at: revision)
+      }
+      try await reconcile(items.compactMap(\.self))
+    }
+    return true
   }
 
   /// Returns the items that are missing or different in the destination. Keys that exist only in
   /// the destination are counted, and deleted if pruning is enabled.
   /// - Parameter items: All source keys from `start` up to `end`. A nil `end` means no upper bound.
   private mutating func differences(
-    _ items: [EtcdGatewayClient.KeyValuePair], from start: Bytes, to end: Bytes?
+    _ items: [EtcdGatewayClient.KeyValuePair], from start: Bytes, to end: Bytes?,
+    size: AdaptivePageSize
   ) async throws -> [EtcdGatewayClient.KeyValuePair] {
     // The range bounds come from source keys, which may be longer than the destination accepts.
     // Truncating them selects the same keys, because no destination key is that long.
     let (start, end) = (start.prefix(SizeLimits.boundBytes), end?.prefix(SizeLimits.boundBytes))
     guard start != end else { return items }
-    let range = KeyRange(start: start, end: end.map { .before($0) } ?? .unbounded)
     var (rest, differing, deletions) = (
       items[...], [EtcdGatewayClient.KeyValuePair](), [EtcdWatchStream.KeyChangeEvent]()
     )
-    var destination = writer.client.range(RangeQuery(range: range)).makeAsyncIterator()
-    while let present = try await destination.next() {
+    var cursor = KeyCursor(writer.destination.api, from: start, to: end, size: size)
+    while let present = try await cursor.next() {
       while let item = rest.first, item.key.lexicographicallyPrecedes(present.key) {
-        differing.append(rest.removeFirst())
+        if needsWrite(rest.removeFirst(), nil) { differing.append(item) }
       }
       if let item = rest.first, item.key == present.key {
-        rest.removeFirst()
-        if writer.matches(item, present) { copied += 1 } else { differing.append(item) }
-        continue
+        // In etcd, only a deletion can raise a key's create revision.
+        let isStale = writer.destination.isEtcd && present.createRevision < item.createRevision
+        if isStale { deletions.append(.delete(item.key)) }
+        if needsWrite(rest.removeFirst(), isStale ? nil : present) { differing.append(item) }
+      } else {
+        extra.add(present.key)
+        if prunes { deletions.append(.delete(present.key)) }
       }
-      extra.add(present.key)
-      if prunes { deletions.append(.delete(Bytes(Array(present.key)))) }
-      if deletions.count >= Limits.pageKeys {
+      if deletions.count >= Limits.pendingChanges {
         try await writer.write(deletions)
         deletions = []
       }
     }
     try await writer.write(deletions)
-    return differing + rest
+    return differing + rest.filter { needsWrite($0, nil) }
+  }
+
+  /// Returns whether to write `item` now. If not, counts it or sets it aside in `lockOrder`.
+  private mutating func needsWrite(
+    _ item: EtcdGatewayClient.KeyValuePair, _ present: EtcdGatewayClient.KeyValuePair?
+  ) -> Bool {
+    let matches = present.map { writer.matches(item, $0) } ?? false
+    if writer.destination.isEtcd, lockOrder.add(item, copy: present, matches: matches) {
+      return false
+    }
+    if matches { copied += 1 }
+    return !matches
   }
 
   /// Writes the differing items to the destination. Leases cannot be read at a past revision, and a
@@ -127,6 +156,8 @@ struct EtcdKeyReconciler {
     for item in items where unchanged.contains(item.key) || skipped.contains(item.key) {
       different.add(item.key)
     }
+    monitor.update(
+      share: nil, "\(isVerifying ? "verified " : "")\(NumberFormat.grouped(copied)) keys")
   }
 
   private mutating func checkSize(_ item: EtcdGatewayClient.KeyValuePair) -> Bool {
@@ -134,26 +165,5 @@ struct EtcdKeyReconciler {
     monitor.warn("skipped \(rejection)")
     oversized += 1
     return false
-  }
-}
-
-extension EtcdGatewayClient {
-  func page(
-    from start: Bytes, at revision: UInt64, _ size: inout AdaptivePageSize
-  ) async throws(ClientError) -> KeyValuePage {
-    while true {
-      do throws(ClientError) {
-        let page = try await page(from: start, at: revision, limit: size.keys)
-        let bytes = page.items.reduce(0) { $0 + $1.key.count + $1.value.count }
-        size.received(keys: page.items.count, bytes: bytes)
-        return page
-      } catch {
-        // Retry with a smaller page. Besides `tooLarge`, an oversized page can also cause a timeout
-        // or a closed connection.
-        guard [.tooLarge, .timeout, .connectionLost].contains(error.code), size.shrink() else {
-          throw error
-        }
-      }
-    }
   }
 }

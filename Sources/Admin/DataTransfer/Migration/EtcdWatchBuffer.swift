@@ -3,7 +3,7 @@ internal import ClientProtocol
 internal import KeyValueClient
 
 /// Reads ahead in an etcd watch and batches its changes. etcd sends one response per revision. If
-/// the import wrote each response in its own transaction, it could not keep up with etcd's
+/// the copier wrote each response in its own transaction, it could not keep up with etcd's
 /// concurrent writers.
 actor EtcdWatchBuffer {
   /// The key changes from one or more consecutive etcd watch responses.
@@ -20,7 +20,7 @@ actor EtcdWatchBuffer {
   /// Reads until the watch fails or the task is cancelled.
   func fill(from watch: EtcdWatchStream) async throws {
     while failure == nil {
-      while bytes >= Limits.pageBytes || batch?.changes.count ?? 0 >= Limits.pageKeys {
+      while bytes >= Limits.pageBytes || batch?.changes.count ?? 0 >= Limits.pendingChanges {
         try await Task.sleep(for: Limits.changePollInterval)
       }
       do throws(ClientError) {

@@ -21,7 +21,7 @@ actor LeaseMirror {
   }
 
   private let source: EtcdGatewayClient
-  private let client: KeyValueClient
+  private let destination: CopyDestination
   private let replacesConflicts: Bool
   private var copies: [LeaseID: MirroredLease] = [:]
   private var generations = 0
@@ -30,16 +30,16 @@ actor LeaseMirror {
   private(set) var losses = 0
 
   /// - Parameter replacesConflicts: what to do if an unrelated destination lease has the same ID as
-  ///   a source lease. If true, the destination lease is revoked; if false, the import fails.
-  init(_ source: EtcdGatewayClient, _ client: KeyValueClient, replacesConflicts: Bool) {
+  ///   a source lease. If true, the destination lease is revoked; if false, the copy fails.
+  init(_ source: EtcdGatewayClient, _ destination: CopyDestination, replacesConflicts: Bool) {
     self.source = source
-    self.client = client
+    self.destination = destination
     self.replacesConflicts = replacesConflicts
   }
 
   var count: Int { copies.count }
 
-  /// Grants copies of etcd's new leases, and revokes the copies of leases that have ended in etcd.
+  /// Grants copies of the source's new leases, and revokes the copies of those that have ended.
   /// etcd has no lease events, so this must be called periodically.
   /// - Parameter comparingTTLs: whether to also detect lease IDs that were reused with another TTL,
   ///   which costs one request per lease.
@@ -59,12 +59,12 @@ actor LeaseMirror {
 
   /// Makes the destination's lease match the source's, and returns whether it exists.
   private func refresh(_ id: LeaseID) async throws -> Bool {
-    let seconds = try await source.timeToLive(of: id.number).map { min($0, Limits.leaseSeconds) }
+    let seconds = try await source.lease(id).map { destination.leaseSeconds(for: $0.seconds) }
     if let copy = copies[id] {
       if copy.seconds == seconds { return true }
       // The source lease has ended, or its ID was reused with another TTL. A lease's TTL cannot be
       // changed, so revoke the destination's lease in both cases. For a reused ID, also increment
-      // `losses`, which makes the import copy the lease's keys again.
+      // `losses`, which makes the copier write the lease's keys again.
       if seconds != nil { losses += 1 }
       try await revoke(id)
     }
@@ -75,7 +75,7 @@ actor LeaseMirror {
 
   private func revoke(_ id: LeaseID) async throws {
     copies[id] = nil
-    do throws(ClientError) { try await client.revokeLease(id) } catch {
+    do throws(ClientError) { try await destination.api.revokeLease(id) } catch {
       guard error.code == .leaseNotFound else { throw error }
     }
   }
@@ -83,15 +83,15 @@ actor LeaseMirror {
   private func grant(_ id: LeaseID, seconds: UInt64) async throws {
     for _ in 0..<Limits.copyAttempts {
       let start = ContinuousClock.now
-      if try await !client.copyLease(id, seconds: seconds) {
-        guard let existing = try await client.lease(id) else { continue }
-        guard try await isCopy(existing, seconds: seconds) else {
-          guard replacesConflicts else { throw Self.conflict(id) }
+      if try await !destination.api.grantLease(id, seconds: seconds) {
+        guard let existing = try await destination.api.lease(id, withKeys: true) else { continue }
+        guard existing.seconds == seconds, try await isCopy(id, keys: existing.keys) else {
+          guard replacesConflicts else { throw conflict(id) }
           losses += 1
           try await revoke(id)
           continue
         }
-        guard try await client.renewLeases([id]).isEmpty else { continue }
+        guard try await destination.renewLeases([id]).isEmpty else { continue }
       }
       generations += 1
       var copy = MirroredLease(seconds: seconds, generation: generations, nextRenewal: start)
@@ -100,41 +100,41 @@ actor LeaseMirror {
       return
     }
     throw CommandFailure(
-      "cannot copy lease \(id.number): another client of this cluster keeps granting and "
-        + "revoking that ID; stop that client, and repeat the import")
+      "cannot copy lease \(id.number): another client of \(destination.name) keeps granting and "
+        + "revoking that ID; stop that client, and repeat the \(destination.command)")
   }
 
-  private static func conflict(_ id: LeaseID) -> CommandFailure {
-    CommandFailure(
-      "lease \(id.number) from etcd has the same ID as a different lease in this cluster, so its "
-        + "keys would expire at the wrong time. Revoke the lease in this cluster, or let it "
-        + "expire, and repeat the import; --prune also replaces it")
+  private func conflict(_ id: LeaseID) -> CommandFailure {
+    let (name, command) = (destination.name, destination.command)
+    return CommandFailure(
+      "lease \(id.number) from \(destination.sourceName) has the same ID as a different lease in "
+        + "\(name), so its keys would expire at the wrong time. Revoke the lease in \(name), or "
+        + "let it expire, and repeat the \(command); --prune also replaces it")
   }
 
-  /// Returns whether an existing destination lease is a copy made by an earlier import. A matching
-  /// ID is no proof: the source may be another Quoin cluster, which often generates the same IDs.
-  private func isCopy(_ lease: LeaseView, seconds: UInt64) async throws -> Bool {
-    guard lease.duration == .seconds(seconds) else { return false }
-    for key in lease.keys.prefix(Limits.comparedLeaseKeys) {
-      if try await source.item(key)?.lease == lease.id.number { return true }
+  /// Returns whether the destination's lease with these keys is an earlier copy. A matching ID is
+  /// no proof: the other cluster may be Quoin too, which often generates the same IDs.
+  private func isCopy(_ id: LeaseID, keys: [Bytes]) async throws -> Bool {
+    for key in keys.prefix(Limits.comparedLeaseKeys) {
+      if try await source.item(key)?.lease == id.number { return true }
       // The source may have deleted the lease's keys since the earlier import, so also check
       // whether the key itself looks imported.
-      if try await client.get(key)?.looksImported == true { return true }
+      if try await destination.api.item(key).map(destination.looksImported) == true { return true }
     }
-    return lease.keys.isEmpty
+    return keys.isEmpty
   }
 
   /// Renews the copied leases until the task is canceled, because their holders still renew only
-  /// the originals in etcd.
+  /// the originals.
   func renewContinuously(monitor: any ProgressMonitor) async throws {
     var isFailing = false
     while true {
       try await Task.sleep(for: Limits.leaseScanInterval)
       let now = ContinuousClock.now
-      do throws(ClientError) {
+      do {
         try await renew(copies.compactMap { $0.value.nextRenewal <= now ? $0.key : nil })
         isFailing = false
-      } catch {
+      } catch let error as ClientError {
         // Only warn and keep retrying. If a copied lease expires in the meantime, the next
         // successful renewal request detects the loss.
         if !isFailing, !Task.isCancelled {
@@ -146,16 +146,16 @@ actor LeaseMirror {
   }
 
   /// Renews every copied lease now, and adds those that have already expired to `losses`.
-  func renewAll() async throws(ClientError) { try await renew(Array(copies.keys)) }
+  func renewAll() async throws { try await renew(Array(copies.keys)) }
 
-  private func renew(_ ids: [LeaseID]) async throws(ClientError) {
+  private func renew(_ ids: [LeaseID]) async throws {
     for first in stride(from: 0, to: ids.count, by: Limits.leasesPerRenewal) {
       let sent = ids[first...].prefix(Limits.leasesPerRenewal).compactMap { id in
         copies[id].map { (id: id, copy: $0) }
       }
       guard !sent.isEmpty else { continue }
       let start = ContinuousClock.now
-      let expired = Set(try await client.renewLeases(sent.map(\.id)))
+      let expired = Set(try await destination.renewLeases(sent.map(\.id)))
       for (id, copy) in sent where copies[id]?.generation == copy.generation {
         if expired.contains(id) {
           copies[id] = nil

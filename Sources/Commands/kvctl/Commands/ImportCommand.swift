@@ -1,8 +1,6 @@
 internal import ArgumentParser
 internal import ClusterAdmin
 internal import ClusterBootstrap
-internal import DataTransfer
-internal import JSONText
 internal import KeyValueClient
 
 struct ImportCommand: AsyncParsableCommand {
@@ -11,7 +9,8 @@ struct ImportCommand: AsyncParsableCommand {
     discussion: """
       With a file, works like kvctl load, except that the default format is NDJSON.
 
-      --from-etcd copies all keys and leases from an etcd cluster. --follow then replicates \
+      --from-etcd copies all keys, leases, roles and users from an etcd cluster, and lists the \
+      users who need a new password. --follow then replicates \
       changes until Ctrl-C. To cut over, stop the clients, stop the import, and restart the \
       clients against Quoin.
 
@@ -31,91 +30,25 @@ struct ImportCommand: AsyncParsableCommand {
     help: ArgumentHelp(
       "Endpoint of the source etcd cluster (3.4 or later).", valueName: "host:port"))
   var fromEtcd: String?
-  @Flag(help: "Keep replicating changes from etcd until Ctrl-C.")
-  var follow = false
-  @Flag(help: "Delete every key that etcd does not have, and replace leases with conflicting IDs.")
-  var prune = false
-  @Flag(help: "Overwrite this cluster's own keys, and discard its history. Implied by --prune.")
-  var overwrite = false
-  @Option(help: ArgumentHelp("CA certificate that verifies etcd's certificate.", valueName: "file"))
-  var etcdCacert: String?
-  @Option(help: ArgumentHelp("Client certificate for etcd.", valueName: "file"))
-  var etcdCert: String?
-  @Option(help: ArgumentHelp("Private key of --etcd-cert.", valueName: "file"))
-  var etcdKey: String?
-  @Option(
-    help: ArgumentHelp(
-      "etcd user with read access to all keys. Prompts for the password if it is omitted.",
-      valueName: "name[:password]"))
-  var etcdUser: String?
-
+  @OptionGroup var etcd: EtcdCopyOptions
   @OptionGroup var load: LoadCommand
 
   func validate() throws {
-    guard let fromEtcd else {
-      guard !follow else { throw ValidationError("--follow needs --from-etcd.") }
-      guard !prune else { throw ValidationError("--prune needs --from-etcd.") }
-      guard !overwrite else { throw ValidationError("--overwrite needs --from-etcd.") }
-      guard (etcdCacert ?? etcdCert ?? etcdKey ?? etcdUser) == nil else {
-        throw ValidationError(
-          "--etcd-user, --etcd-cacert, --etcd-cert and --etcd-key need --from-etcd.")
-      }
-      return
-    }
-    guard (etcdCert == nil) == (etcdKey == nil) else {
-      throw ValidationError("--etcd-cert and --etcd-key must be specified together.")
-    }
-    guard Endpoint(fromEtcd) != nil else {
-      throw ValidationError("--from-etcd must be host:port, such as 10.0.0.1:2379.")
-    }
-    guard load.file == "-" else {
+    try etcd.check(fromEtcd, option: "--from-etcd")
+    guard fromEtcd == nil || load.file == "-" else {
       throw ValidationError("Specify a file or --from-etcd, not both.")
     }
   }
 
   func run() async throws {
     let dialer = Dialer()
-    guard let endpoint = fromEtcd.flatMap({ Endpoint($0) }) else {
+    guard let fromEtcd else {
       try SnapshotSource.rejectEtcdSnapshot(at: load.file)
       return try await load.run(expectsJSON: true, dialer: dialer)
     }
     let endpoints = try load.access.resolve(load.endpoints, dialer: dialer)
-    guard !endpoints.contains(endpoint) else {
-      throw CommandFailure(
-        "\(endpoint) is the destination cluster; specify the etcd endpoint with --from-etcd",
-        status: .usage)
-    }
     let client = KeyValueClient(
       ClientConfiguration(toward: endpoints, deadline: load.timeout.duration, dialer: dialer))
-    // Check that the destination responds before contacting etcd.
-    _ = try await client.status()
-    var source = endpoint
-    if etcdCacert != nil || etcdCert != nil { source.isSecure = true }
-    let encryption = ClientEncryption(
-      authority: try etcdCacert.map(TextFileReader.contents),
-      certificate: try etcdCert.map(TextFileReader.contents),
-      key: try etcdKey.map(TextFileReader.contents))
-    if etcdUser != nil, fromEtcd?.hasPrefix("http://") == false {
-      let plain = Dialer()
-      plain.keepSecretsOnLoopback()
-      try plain.checkSecretsMayBeSent(for: [source])
-    }
-    let login = try etcdUser.map { text in
-      // Do not read the etcd password from $QUOIN_PASSWORD_FILE, which holds the password for the
-      // destination Quoin cluster.
-      let (user, password) =
-        try text.contains(":")
-        ? CredentialResolver.nameAndPassword(text)
-        : (text, Terminal.readSecret("etcd password for \(text): "))
-      return EtcdGatewayClient.UserCredentials(user: user, password: password)
-    }
-    var importer = try await ClusterCopier(
-      from: source, encryption: encryption, login: login, to: client, prunes: prune,
-      overwrites: overwrite || prune, monitor: TerminalProgressMonitor())
-    InterruptSignal.watch()
-    try await importer.run(following: follow) { line in
-      try load.output.note([line])
-    }
-    try load.output.print { $0.member("verified", true) }
+    try await etcd.copy(etcd: fromEtcd, quoin: client, isExport: false, format: load.output.format)
   }
 }
