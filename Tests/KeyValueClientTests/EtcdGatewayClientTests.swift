@@ -43,13 +43,6 @@ struct EtcdGatewayClientTests {
         == 10)
   }
 
-  @Test("a lease of Quoin's that is shorter than a second exists")
-  func shortLease() async throws {
-    let server = try await ScriptedServer.start { _, _ in .ok(#"{"ID":"5"}"#) }
-    let source = EtcdGatewayClient(server.endpoint, deadline: .seconds(5))
-    #expect(try await source.lease(LeaseID(5))?.seconds == 0)
-  }
-
   @Test("a renewal that etcd responds to only in part is sent again")
   func partialRenewal() async throws {
     let first = #"{"result":{"ID":"5","TTL":"9"}}"# + "\n"

@@ -102,7 +102,7 @@ extension EndToEnd {
         try await quoin.client.put("again", "v")
         try await etcd.client.raiseRevision(to: Revision(40_000_000_000))
         #expect(try await quoin.kvctl(migration.arguments()).code == 0)
-        for key in ["same", "again"] {
+        for key in ["same", "again"].map({ Array($0.utf8)[...] }) {
           let original = try #require(try await quoin.client.get(key))
           let copy = try #require(try await etcd.client.get(key))
           #expect(copy.modRevision > original.modRevision)

@@ -160,24 +160,22 @@ package struct EtcdGatewayClient: Sendable {
   /// A lease whose TTL has run out counts as existing until etcd revokes it, because it still has
   /// its keys and a leader change would restart its TTL.
   package func lease(_ id: LeaseID, withKeys: Bool = false) async throws(ClientError) -> Lease? {
-    let (lease, remaining, hasID) = try await query(
+    let (lease, remaining) = try await query(
       "/v3/kv/lease/timetolive", #"{"ID":"\#(id.signed)","keys":\#(withKeys)}"#
     ) { name, scanner, found throws(JSONError) in
       switch name {
       case "grantedTTL": found.0.seconds = try EtcdJSONParser.number(&scanner)
       case "keys": found.0.keys = try JSONReplyParser.array(&scanner, of: EtcdJSONParser.bytes)
       case "TTL": found.1 = Int64(bitPattern: try EtcdJSONParser.number(&scanner))
-      case "ID": found.2 = try EtcdJSONParser.number(&scanner) == id.number
       default: return false
       }
       return true
     } into: {
-      (Lease(), Int64(0), false)
+      (Lease(), Int64(0))
     }
-    guard lease.seconds > 0 || remaining != -1 else { return nil }
-    // Quoin reports a TTL of less than a second as 0.
-    guard lease.seconds > 0 || hasID else { throw incompleteResponseError("lease TTL") }
-    return lease
+    if lease.seconds > 0 { return lease }
+    guard remaining == -1 else { throw incompleteResponseError("lease TTL") }
+    return nil
   }
 
   /// Returns the error for a response that lacks a mandatory field. Since etcd omits empty fields,

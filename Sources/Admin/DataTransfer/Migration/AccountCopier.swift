@@ -91,7 +91,8 @@ struct AccountCopier: Sendable {
       $0 == "root" || present.roles[$0]?.isSubset(of: wanted.roles[$0] ?? []) == true
     }
     for role in granted.subtracting(safe).sorted() {
-      problems.append("user \(user) was not granted role \(role), which differs in \(to)")
+      problems.append(
+        "user \(user) was not granted role \(role), which is missing or wider in \(to)")
     }
     // A user whom etcd created without a password can never get one.
     let secret = (0..<3).map { _ in String(UInt64.random(in: .min ... .max), radix: 36) }.joined()

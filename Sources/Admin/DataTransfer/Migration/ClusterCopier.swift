@@ -286,7 +286,7 @@ package struct ClusterCopier: Sendable {
     for case .put(let item) in batch.changes {
       if let rejection = item.sizeViolation { monitor.warn("skipped \(rejection)") }
     }
-    try await writer.write(batch.changes, areEvents: true)
+    try await writer.write(batch.withoutSupersededUpdates, areEvents: true)
     replicatedChanges += batch.changes.count
     revision = max(revision, batch.revision)
     monitor.update(

@@ -11,6 +11,19 @@ actor EtcdWatchBuffer {
     var changes: [EtcdWatchStream.KeyChangeEvent] = []
     /// With this batch, all changes up to this revision have been delivered.
     var revision: UInt64 = 0
+
+    /// A transaction writes a key only once, so replicating every update of a busy key would fall
+    /// behind. Creations and deletions all stay, because they determine the order of lock queues.
+    var withoutSupersededUpdates: [EtcdWatchStream.KeyChangeEvent] {
+      var (kept, laterKeys) = ([EtcdWatchStream.KeyChangeEvent](), Set<Bytes>())
+      for change in changes.reversed() {
+        if case .put(let item) = change, !laterKeys.insert(item.key).inserted, item.version > 1 {
+          continue
+        }
+        kept.append(change)
+      }
+      return Array(kept.reversed())
+    }
   }
 
   private var batch: ChangeBatch?

@@ -52,7 +52,9 @@ struct EtcdCopyOptions: ParsableArguments {
 
   func copy(etcd: String, quoin: KeyValueClient, isExport: Bool, format: OutputFormat) async throws
   {
-    guard var endpoint = Endpoint(etcd), !quoin.configuration.endpoints.contains(endpoint) else {
+    guard var endpoint = Endpoint(etcd),
+      !quoin.configuration.endpoints.map(\.description).contains(endpoint.description)
+    else {
       let (role, option) = isExport ? ("source", "--to-etcd") : ("destination", "--from-etcd")
       throw CommandFailure(
         "\(etcd) is the \(role) cluster; specify the etcd endpoint with \(option)", status: .usage)
