@@ -1,34 +1,25 @@
-"""Checks that an import which reports success has every key and lease of its source."""
+"""Checks that an import has every key and lease of its source, and then runs the round trip."""
 
 import argparse
 import contextlib
 import json
 import random
-import re
 import signal
-import subprocess
-import tempfile
 import time
-from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+from copy_command import Copy, copying, require
 from json_gateway import HOST, Gateway, Message, encode
 from lease_workload import SHORT_TTLS, Workload, repeating
 from local_servers import servers
-from testbed.transcript import Page
+from round_trip import round_trip
 
-_GUIDE = Path(__file__).parents[3] / "docs/guides/MIGRATING.md"
 _SCENARIOS = ("repeated", "undisturbed", "frozen")
 _ALL_KEYS = {"key": encode(b"\0"), "range_end": encode(b"\0")}
 _OWN_KEY = encode(b"only in Quoin")
 _FOLLOW_SECONDS = 12
-_TIMEOUT = 300
-
-
-def require(condition: object, message: str) -> None:
-    if not condition:
-        raise SystemExit(f"error: {message}")
+_SMALL_KEYS = 2000
 
 
 def call(server: Gateway, path: str, request: Message) -> Message:
@@ -60,46 +51,11 @@ def quoin_leases(quoin: Gateway) -> dict[int, int]:
             return found
 
 
-class Import:
-    """A run of kvctl import."""
-
-    def __init__(self, process: subprocess.Popen[bytes], log: Path) -> None:
-        self.process = process
-        self._log = log
-
-    @property
-    def output(self) -> str:
-        return self._log.read_text()
-
-    def wait_until(self, condition: Callable[[], object]) -> None:
-        deadline = time.monotonic() + _TIMEOUT
-        while not condition():
-            require(self.process.poll() is None, f"the import ended early:\n{self.output}")
-            require(time.monotonic() < deadline, f"the import is stuck:\n{self.output}")
-            time.sleep(0.02)
-
-    def freeze(self) -> None:
-        """Stops it until every short lease has expired in Quoin."""
-        self.process.send_signal(signal.SIGSTOP)
-        time.sleep(max(SHORT_TTLS) + 1)
-        self.process.send_signal(signal.SIGCONT)
-
-    def finish(self) -> int:
-        """Requires success, and returns the revision of etcd that the import claims to have."""
-        require(self.process.wait(_TIMEOUT) == 0, f"the import failed:\n{self.output}")
-        return int(re.findall(r"(?:as of|date with) etcd revision (\d+)", self.output)[-1])
-
-
-@contextlib.contextmanager
-def importing(kvctl: Path, etcd: Gateway, quoin: Gateway, *options: str) -> Iterator[Import]:
+def importing(
+    kvctl: Path, etcd: Gateway, quoin: Gateway, *options: str
+) -> contextlib.AbstractContextManager[Copy]:
     endpoints = [f"--from-etcd={HOST}:{etcd.port}", f"--endpoints={HOST}:{quoin.port}"]
-    with tempfile.NamedTemporaryFile() as log:
-        process = subprocess.Popen([kvctl, "import", *endpoints, *options], stdout=log, stderr=log)
-        try:
-            yield Import(process, Path(log.name))
-        finally:
-            process.kill()
-            process.wait()
+    return copying(kvctl, "import", *endpoints, *options)
 
 
 def check_keys(copied: dict[str, Message], etcd: Gateway, revision: int) -> None:
@@ -143,19 +99,17 @@ def run_seed(seed: int, etcd: Gateway, quoin: Gateway, kvctl: Path, leases: int)
         if scenario == "frozen":
             counting = _ALL_KEYS | {"count_only": True}
             run.wait_until(lambda: int(call(quoin, "kv/range", counting)["count"]) > 1)
-            run.freeze()
+            run.freeze(max(SHORT_TTLS) + 1)
         run.wait_until(lambda: "copied" in run.output)
         time.sleep(random.Random(seed).uniform(0.5, 1) * _FOLLOW_SECONDS)
         if scenario == "frozen":
-            run.freeze()
+            run.freeze(max(SHORT_TTLS) + 1)
         # Abandoned leases go on expiring while the import finishes.
         writers.close()
         run.process.send_signal(signal.SIGINT)
         own_keys = set() if scenario == "repeated" else {_OWN_KEY}
         compared = check_cutover(etcd, quoin, run.finish(), own_keys)
         require("'only in Quoin'" in run.output or not own_keys, f"no warning:\n{run.output}")
-        if scenario == "undisturbed":
-            Page(_GUIDE).examples[0].run(lambda _: (0, run.output))
     require(compared > leases // 2, f"only {compared} leases survived in etcd; is it overloaded?")
     print(f"{compared} leases and their keys match after {workload.steps} random steps")
 
@@ -165,12 +119,17 @@ def main() -> None:
     parser.add_argument("--seeds", type=int, default=6)
     parser.add_argument("--from", dest="first", type=int, default=1)
     parser.add_argument("--leases", type=int, default=3000)
+    parser.add_argument("--keys", type=int, default=100_000)
+    parser.add_argument("--pause", type=float, default=10)
     parser.add_argument("--etcd", type=Path, required=True)
     parser.add_argument("--programs", type=Path, required=True)
     options = parser.parse_args()
     for seed in range(options.first, options.first + options.seeds):
         with servers(options.etcd, options.programs, follower=seed % 2 == 1) as (etcd, quoin):
             run_seed(seed, etcd, quoin, options.programs / "kvctl", options.leases)
+    if options.keys:
+        for count, reuses in (options.keys, False), (min(options.keys, _SMALL_KEYS), True):
+            round_trip(options.etcd, options.programs, count, options.pause, reuses_etcd=reuses)
 
 
 if __name__ == "__main__":
