@@ -66,6 +66,7 @@ struct RevertCommand: AsyncParsableCommand {
     let past = try await point.revision(in: client)
     let range = try selection.range
     var before = client.range(RangeQuery(range: range, revision: past)).makeAsyncIterator()
+    if !dryRun { InterruptSignal.watch() }
     var reverter = KeyRangeReverter(client, isDryRun: dryRun)
     do { try await reverter.run(range, as: output.format) { try await before.next() } } catch {
       // A relative time would mean a later revision when the command is repeated.

@@ -13,7 +13,6 @@ extension InputRecordStream {
 
 extension KeyRangeReverter {
   init(_ client: KeyValueClient, isDryRun: Bool) {
-    if !isDryRun { InterruptSignal.watch() }
     self.init(client, isDryRun: isDryRun, monitor: TerminalProgressMonitor())
   }
 
