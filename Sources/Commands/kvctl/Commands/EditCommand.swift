@@ -39,7 +39,7 @@ struct EditCommand: AsyncParsableCommand {
     }
     if item == nil { Terminal.printError("there is no key \(key) yet; saving a value creates it") }
     let old = item?.value ?? []
-    let draft = try ValueDraft(old, name: fileName(isJSON: Self.isJSON(old)))
+    let draft = try ValueDraft(old, name: fileName(isJSON: JSONDocument.isValid(old)))
     var (new, revision) = (old, item?.modRevision)
     do {
       try edit(&new, in: draft, with: editor)
@@ -112,26 +112,9 @@ struct EditCommand: AsyncParsableCommand {
   /// Why the new value is probably a mistake, as the end of a sentence.
   static func doubt(replacing old: Bytes, with new: Bytes) -> String? {
     guard !new.allSatisfy({ $0 == 0x0a }) else { return "is empty" }
-    guard isJSON(old) else { return nil }
+    guard JSONDocument.isValid(old) else { return nil }
     return new.starts(with: [0xef, 0xbb, 0xbf])
       ? "is not valid JSON: it begins with a byte-order mark"
-      : syntaxError(in: new).map { "is not valid JSON: \($0)" }
-  }
-
-  /// Numbers and words such as `true` do not count, because they are usually plain text.
-  private static func isJSON(_ value: Bytes) -> Bool {
-    var scanner = JSONScanner(value)
-    return [.object, .array].contains(try? scanner.peek()) && syntaxError(in: value) == nil
-  }
-
-  private static func syntaxError(in value: Bytes) -> String? {
-    var scanner = JSONScanner(value)
-    do {
-      try scanner.skipValue()
-      try scanner.finish()
-      return nil
-    } catch {
-      return "line \(value.prefix(scanner.offset).count { $0 == 0x0a } + 1): \(error)"
-    }
+      : JSONDocument.syntaxError(in: new).map { "is not valid JSON: \($0)" }
   }
 }

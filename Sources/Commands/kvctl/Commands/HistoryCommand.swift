@@ -102,10 +102,8 @@ struct HistoryCommand: AsyncParsableCommand {
     ]
     var table = Table(columns.filter { !isKey || $0.heading != "KEY" })
     // The column cuts long values, which would hide the version that broke a document.
-    let kinds = entries.map { Self.jsonKind(of: $0.item.value) }
-    let documents = zip(entries, kinds).filter { $1 == .object || $1 == .array }
-    let jsonKeys = Set(documents.map { $0.0.item.key })
-    for (entry, kind) in zip(entries, kinds) {
+    let jsonKeys = Set(entries.filter { JSONDocument.isValid($0.item.value) }.map(\.item.key))
+    for entry in entries {
       let item = entry.item
       let user =
         switch entry.author {
@@ -113,7 +111,7 @@ struct HistoryCommand: AsyncParsableCommand {
         case .leaseExpiry: "(lease expired)"
         case .user(let name, let isRemoved): isRemoved ? "\(name) (removed)" : name
         }
-      let isBroken = jsonKeys.contains(item.key) && kind == nil
+      let isBroken = jsonKeys.contains(item.key) && JSONDocument.syntaxError(in: item.value) != nil
       let text = (isBroken ? "(invalid JSON) " : "") + EscapedText.string(item.value)
       let value = text.count > 100 ? String(text.prefix(99)) + "…" : text
       var row = ["\(item.modRevision.number)", entry.time?.utc ?? "-", user]
@@ -121,18 +119,5 @@ struct HistoryCommand: AsyncParsableCommand {
       table.add(row + (entry.isDeletion ? ["-", "(deleted)"] : ["\(item.version)", value]))
     }
     return table
-  }
-
-  /// Nil if `value` is not valid JSON.
-  private static func jsonKind(of value: Bytes) -> JSONScanner.Kind? {
-    var scanner = JSONScanner(value)
-    let kind = try? scanner.peek()
-    do throws(JSONError) {
-      _ = try scanner.skipValue()
-      try scanner.finish()
-    } catch {
-      guard case .tooDeep = error else { return nil }
-    }
-    return kind
   }
 }
