@@ -479,9 +479,6 @@ def work_as_restricted_user(visitor: Visitor, cluster: Cluster) -> None:
     visitor.miss(entry("shop/cart"))
     require(not visitor.forbidden, f"the page sent forbidden requests: {visitor.forbidden}")
     cluster.post("v1/users/ann/revoke", role="shop")
-    visitor.see_match("#login, #key-scope", "Log in again|cannot read any keys")
-    if visitor.is_focused("#login-user"):
-        visitor.submit_login("ann", _PASSWORD)
     visitor.see("#key-scope", "cannot read any keys")
     # A denial is how the page learns of the change.
     visitor.forbidden.clear()
