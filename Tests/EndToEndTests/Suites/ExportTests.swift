@@ -41,6 +41,11 @@ extension EndToEnd {
       }
     }
 
+    /// An unoptimized node on a busy machine takes many seconds to hash a password.
+    private func patientClient(_ cluster: Cluster) -> KeyValueClient {
+      KeyValueClient(ClientConfiguration(endpoints: [cluster.endpoint(1)], deadline: .seconds(120)))
+    }
+
     @Test("an export changes nothing until etcd's revision is higher, and says how to raise it")
     func lowRevision() async throws {
       try await Migration.use(raised: false) { migration in
@@ -131,7 +136,7 @@ extension EndToEnd {
     @Test("roles and users are created, but none is changed or widened", arguments: [true, false])
     func accounts(isExport: Bool) async throws {
       try await Migration.use(raised: isExport) { migration in
-        let (quoin, etcd) = (migration.quoin.client, migration.etcd.client)
+        let (quoin, etcd) = (patientClient(migration.quoin), patientClient(migration.etcd))
         let (source, target) = isExport ? (quoin, etcd) : (etcd, quoin)
         for role in ["app", "ops"] {
           try await source.addRole(role)
@@ -166,7 +171,7 @@ extension EndToEnd {
     @Test("an import by a user who may only read keys copies them, and says what it left out")
     func readOnlyUser() async throws {
       try await Migration.use(raised: false) { migration in
-        let etcd = migration.etcd.client
+        let etcd = patientClient(migration.etcd)
         try await etcd.put("a", "1")
         try await etcd.addRole("reader")
         try await etcd.grantPermission(.read, on: .all, toRole: "reader")
