@@ -12,6 +12,9 @@ enum Limits {
   static let plainTextBytes = 64
   /// The idle timeout of an etcd watch. etcd sends a progress notification every ten minutes.
   static let etcdIdleTimeout: Duration = .seconds(1500)
+  /// The same for a Quoin node, which sends one every five seconds by default. Another node takes
+  /// over after this time.
+  static let ownEtcdIdleTimeout: Duration = .seconds(15)
   /// Extra time allowed for etcd's response to a write, which may wait for a slow disk, or to a
   /// lease list request. The list is not paginated, and a million leases take several seconds.
   static let etcdExtraTime: Duration = .seconds(5)

@@ -168,6 +168,36 @@ extension EndToEnd {
       }
     }
 
+    @Test("access that the source withdraws during a copy is withdrawn", arguments: [true, false])
+    func withdrawn(isExport: Bool) async throws {
+      try await Migration.use(raised: isExport) { migration in
+        let (quoin, etcd) = (patientClient(migration.quoin), patientClient(migration.etcd))
+        let (source, target) = isExport ? (quoin, etcd) : (etcd, quoin)
+        for role in ["app", "ops"] {
+          try await source.addRole(role)
+          try await source.grantPermission(.readAndWrite, on: .prefix("a/"), toRole: role)
+        }
+        for user in ["ann", "gone"] {
+          try await source.addUser(user, password: nil, roles: ["app", "ops"])
+        }
+        try await target.addUser("local", password: nil)
+        let run = try migration.quoin.launch(
+          ExecutablePaths.find().kvctl, migration.arguments(isExport: isExport) + ["--follow"])
+        _ = try await eventually("the users are copied") {
+          TextFile.read(run.outputPrefix + ".out").contains("2 users") ? true : nil
+        }
+        try await source.removeUser("gone")
+        try await source.removeRole("ops")
+        try await source.grantPermission(.read, on: .prefix("a/"), toRole: "app")
+        run.process.signal(SIGINT)
+        let result = try await run.finish()
+        #expect(result.code == 0 && result.errors.contains("kept user local"), "\(result)")
+        let (users, roles) = try await (target.users(), target.roles())
+        #expect(users.map(\.name) == ["ann", "local"] && users.first?.roles == ["app"])
+        #expect(roles.map(\.permissions) == [[Permission(.read, on: .prefix("a/"))]])
+      }
+    }
+
     @Test("an import by a user who may only read keys copies them, and says what it left out")
     func readOnlyUser() async throws {
       try await Migration.use(raised: false) { migration in

@@ -28,18 +28,41 @@ extension EtcdGatewayClient {
 
   package func addRole(_ role: String, _ permissions: [Permission]) async throws(ClientError) {
     try await write("/v3/auth/role/add", #"{"name":\#(Self.quoted(role))}"#)
-    for permission in permissions {
-      let end: Bytes =
-        switch permission.range.end {
-        case .single: []
-        case .before(let end): end
-        case .unbounded: [0]
-        }
-      let body = """
-        {"name":\(Self.quoted(role)),"perm":{"permType":"\(permission.access.text.uppercased())",\
-        "key":"\(Self.base64(permission.range.start))","range_end":"\(Self.base64(end))"}}
-        """
-      try await write("/v3/auth/role/grant", body)
+    try await updateRole(role, from: [], to: Set(permissions))
+  }
+
+  /// Revokes and grants the permissions that differ. Deletes the role if `new` is nil.
+  package func updateRole(_ role: String, from old: Set<Permission>, to new: Set<Permission>?)
+    async throws(ClientError)
+  {
+    let name = Self.quoted(role)
+    guard let new else { return try await write("/v3/auth/role/delete", #"{"role":\#(name)}"#) }
+    for permission in old.subtracting(new) {
+      try await write("/v3/auth/role/revoke", #"{"role":\#(name),\#(Self.fields(permission))}"#)
+    }
+    for permission in new.subtracting(old) {
+      let type = #""permType":"\#(permission.access.text.uppercased())""#
+      try await write(
+        "/v3/auth/role/grant", #"{"name":\#(name),"perm":{\#(type),\#(Self.fields(permission))}}"#)
+    }
+  }
+
+  private static func fields(_ permission: Permission) -> String {
+    let end: Bytes =
+      switch permission.range.end {
+      case .single: []
+      case .before(let end): end
+      case .unbounded: [0]
+      }
+    return #""key":"\#(base64(permission.range.start))","range_end":"\#(base64(end))""#
+  }
+
+  /// Revokes these roles from a user, or deletes the user if `roles` is nil.
+  package func withdraw(_ roles: Set<String>?, from user: String) async throws(ClientError) {
+    let name = #""name":\#(Self.quoted(user))"#
+    guard let roles else { return try await write("/v3/auth/user/delete", "{\(name)}") }
+    for role in roles {
+      try await write("/v3/auth/user/revoke", #"{\#(name),"role":\#(Self.quoted(role))}"#)
     }
   }
 

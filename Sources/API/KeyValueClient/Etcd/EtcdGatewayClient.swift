@@ -202,7 +202,9 @@ package struct EtcdGatewayClient: Sendable {
     do throws(RequestAttemptError) {
       let stream = try await HTTPLineStream.open(
         "/v3/watch", body: Array(body.utf8)[...], at: endpoint, on: client.group,
-        connectTimeout: client.configuration.connectTimeout, timeout: Limits.etcdIdleTimeout,
+        connectTimeout: client.configuration.connectTimeout,
+        timeout: client.configuration.isExternalCluster
+          ? Limits.etcdIdleTimeout : Limits.ownEtcdIdleTimeout,
         encryption: client.encryption, authorization: token)
       return EtcdWatchStream(stream, endpoint)
     } catch {

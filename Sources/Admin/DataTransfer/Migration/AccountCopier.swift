@@ -3,8 +3,8 @@ internal import ClientProtocol
 internal import JSONText
 internal import KeyValueClient
 
-/// Creates the source's roles and users that the destination lacks. It changes none that exists,
-/// and gives no user more access than the source does.
+/// Creates the source's roles and users that the destination lacks. It changes only those that it
+/// created, and gives no user more access than the source does.
 struct AccountCopier: Sendable {
   private typealias Accounts = (roles: [String: Set<Permission>], users: [String: Set<String>])
 
@@ -13,7 +13,8 @@ struct AccountCopier: Sendable {
   private let quoin: KeyValueClient
   private let monitor: any ProgressMonitor
   private var warnings: Set<String> = []
-  private var createdUsers: Set<String> = []
+  /// The accounts that this copy has created, as the source had them then.
+  private var created: Accounts = ([:], [:])
 
   init(
     _ source: EtcdGatewayClient, _ destination: CopyDestination, quoin: KeyValueClient,
@@ -39,9 +40,12 @@ struct AccountCopier: Sendable {
         "\(from) requires authentication, but \(to) serves anyone; run \(root) auth enable")
     }
     guard let wanted = try await Self.read(source, named: from, &problems),
-      !wanted.users.isEmpty || !wanted.roles.isEmpty,
       var present = try await Self.read(destination.api, named: to, &problems)
     else { return }
+    try await followChanges(in: wanted, &present)
+    for user in present.users.keys.sorted() where wanted.users[user] == nil {
+      problems.append("kept user \(user), who exists only in \(to) and has access to the copy")
+    }
     var (roles, users) = ([String](), [String]())
     for (role, permissions) in wanted.roles.sorted(by: { $0.key < $1.key }) {
       if let existing = present.roles[role] {
@@ -52,7 +56,7 @@ struct AccountCopier: Sendable {
       }) {
         problems.append("role \(role) is missing or incomplete in \(to): \(cause)")
       } else {
-        present.roles[role] = permissions
+        (present.roles[role], created.roles[role]) = (permissions, permissions)
         roles.append(role)
       }
     }
@@ -62,16 +66,31 @@ struct AccountCopier: Sendable {
         user, granted, hasPassword: withPassword.contains(user), wanted, present, &problems)
       if isCreated { users.append(user) }
     }
-    createdUsers.formUnion(users)
+    for user in users { created.users[user] = wanted.users[user] }
     // etcd does not reveal whether a user has a password.
     let needPassword =
       destination.isEtcd
       ? users.filter(withPassword.contains)
       : wanted.users.keys.sorted().filter {
-        (createdUsers.contains($0) || present.users[$0] != nil) && !withPassword.contains($0)
+        (created.users[$0] != nil || present.users[$0] != nil) && !withPassword.contains($0)
       }
     if roles.count + users.count + needPassword.count > 0 {
       try report(summary(roles: roles, users: users, needPassword: needPassword))
+    }
+  }
+
+  /// Access that the source has withdrawn since the accounts were created must not survive here.
+  private func followChanges(in wanted: Accounts, _ present: inout Accounts) async throws {
+    for (user, old) in created.users {
+      guard let roles = present.users[user] else { continue }
+      let lost = wanted.users[user].map { old.subtracting($0).intersection(roles) }
+      try await destination.api.withdraw(lost, from: user)
+      present.users[user] = lost.map(roles.subtracting)
+    }
+    for (role, old) in created.roles where wanted.roles[role] != old {
+      guard let permissions = present.roles[role] else { continue }
+      try await destination.api.updateRole(role, from: permissions, to: wanted.roles[role])
+      present.roles[role] = wanted.roles[role]
     }
   }
 
