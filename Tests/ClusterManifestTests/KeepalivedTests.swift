@@ -106,6 +106,7 @@ struct KeepalivedTests {
       ("/bin/sh -c true", nil), ("/opt/bin/python3.11 /a.py", nil), ("/usr/local/bin/sudo a", nil),
       ("/usr/bin/curl -f localhost", nil), ("/etc/k/a.sh | grep x", nil), ("pgrep -f a", nil),
       ("bash /usr/local/bin/perl", nil), ("/usr/local/../bin/make", nil),
+      ("/usr/libexec/platform-python /a.py", nil), ("/usr/local/bin/socat a b", nil),
     ] as [(String, String?)])
   func script(command: String, check: String?) throws {
     let text = "vrrp_script s {\nscript \"\(command)\"\n}\n" + instance("track_script {\ns\n}")
@@ -114,6 +115,24 @@ struct KeepalivedTests {
     let kind = translation.notes.first { $0.lines.contains(2) }?.kind
     #expect((kind == .untranslated) == (check == nil))
     #expect((kind == .action) == (check?.hasPrefix("program:") == true))
+  }
+
+  @Test("two scripts with the same file name stay two programs")
+  func sameName() throws {
+    let scripts = ["db", "web"].map { "vrrp_script \($0) {\nscript /opt/\($0)/check.sh\n}\n" }
+    let translation = try translate(scripts.joined() + instance("track_script {\ndb\nweb\n}"))
+    let stored = try #require(try StoredCluster(translation.json).state.addresses.first)
+    #expect([stored.check] + stored.extraChecks == ["program:check.sh", "program:2-check.sh"])
+    #expect(translation.notes.contains { $0.text.contains("as 2-check.sh") })
+  }
+
+  @Test("a missing protocol gets a note, and a later backend's check is not lost")
+  func implicitSettings() throws {
+    let servers = "real_server 10.1.0.1 80\nreal_server 10.1.0.2 80 {\nTCP_CHECK {\n}\n}\n"
+    let translation = try translate(
+      instance("auth_pass 'abcd") + "virtual_server 10.0.0.1 80 {\n\(servers)}")
+    #expect(translation.notes.contains { $0.reason.contains("without a protocol") })
+    #expect(!translation.yamlLines.contains { $0.contains("none") })
   }
 
   @Test("what exceeds a limit gets a note, and the rest is still valid")

@@ -38,5 +38,5 @@ addresses:
 # conf.d/http.conf:8: changed: lb_algo: backends are chosen by a weighted hash of the connection
 # conf.d/http.conf:11: changed: persistence_timeout: a client's address selects its backend, without a time limit
 # conf.d/http.conf:20: changed: status_code: every HTTP status from 200 to 399 passes
-# conf.d/http.conf:26: changed: real_server: it gets the check of the first real_server
+# conf.d/http.conf:26: changed: real_server: all backends get the first check that is given
 # conf.d/http.conf:33-38: not translated: virtual_server: a balancer needs one IP address and one port; not a range or a firewall mark

@@ -21,7 +21,7 @@ addresses:
 # pair.conf:11: changed: vrrp_script: the address's checks share the largest interval, timeout, rise and fall
 # pair.conf:12: changed: script: it becomes a check for a process with exactly this name
 # pair.conf:18: changed: vrrp_script: the address's checks share the largest interval, timeout, rise and fall
-# pair.conf:19: to do: script: copy /usr/local/lib/checks/disk-free into addresses.programs (/etc/quoin/programs) on each host; it will run without privileges
+# pair.conf:19: to do: script: copy /usr/local/lib/checks/disk-free into addresses.programs (/etc/quoin/programs) on each host, unless its arguments can name a command; it will run without privileges
 # pair.conf:25-27: not translated: vrrp_script: it needs a shell or a system program; use a tcp, http or process check, or write a script that runs this one fixed command
 # pair.conf:39: changed: cache: if it fails on every node, one keeps the address; policy: follow would release it
 # pair.conf:41: not translated: sync_group_tracking_weight: Quoin has no equivalent

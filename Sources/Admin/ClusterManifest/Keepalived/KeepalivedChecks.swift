@@ -2,15 +2,18 @@ internal import AddressDefinition
 internal import ClientProtocol
 
 /// Translates the scripts and processes that the instances of one address track.
-struct KeepalivedChecks {
+final class KeepalivedChecks {
   /// Programs that run whatever their arguments say. In addresses.programs, one of them would let
   /// the cluster's administrators run any command on the host, so no translation may name it.
   private static let interpreters =
     "sh bash dash ash ksh zsh csh tcsh fish busybox python pypy perl ruby node nodejs deno php lua "
     + "luajit tclsh expect Rscript java pwsh awk gawk sed env sudo su runuser timeout "
-    + "xargs find nohup nice flock chroot nsenter ssh docker podman kubectl"
+    + "xargs find nohup nice flock chroot nsenter ssh docker podman kubectl socat nc ncat curl wget psql "
+    + "mysql mariadb negate check_by_ssh systemctl"
 
   private let blocks: [[String]: KeepalivedStatement]
+  /// The path that each program's name stands for.
+  private var paths: [String: String] = [:]
 
   init(blocks: [[String]: KeepalivedStatement]) { self.blocks = blocks }
 
@@ -34,7 +37,7 @@ struct KeepalivedChecks {
     guard weight?.words.contains("reverse") != true else {
       return entry.skip("a check cannot be reversed, so the address does not get this one")
     }
-    guard let check = Self.check(of: block) else {
+    guard let check = self.check(of: block) else {
       return entry.skip("the address does not get this check")
     }
     block.use(1)
@@ -67,7 +70,7 @@ struct KeepalivedChecks {
     block.note("the address's checks share the largest interval, timeout, rise and fall")
   }
 
-  private static func check(of block: KeepalivedStatement) -> String? {
+  private func check(of block: KeepalivedStatement) -> String? {
     guard let line = block.setting(block.keyword == "vrrp_script" ? "script" : "process"),
       let command = line.use(1)
     else { return nil }
@@ -81,7 +84,7 @@ struct KeepalivedChecks {
     return nil
   }
 
-  private static func check(running command: String, _ line: KeepalivedStatement) -> String? {
+  private func check(running command: String, _ line: KeepalivedStatement) -> String? {
     func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
     guard !command.contains("\\"), !command.contains("\u{FFFD}"),
       var words = CommandWords.split(command[...]), let first = words.first
@@ -97,17 +100,24 @@ struct KeepalivedChecks {
       line.note("it becomes a check for a process with exactly this name")
       return "process:" + last
     }
-    let stem = program.prefix { !$0.isNumber && $0 != "." }
+    let stems = program.split(separator: "-").map { $0.prefix { !$0.isNumber && $0 != "." } }
+    // All programs share one directory, so another script with the same name needs a new one.
+    let stored =
+      (1...).lazy.map { $0 == 1 ? program : "\($0)-\(program)" }
+      .first { paths[$0, default: path] == path } ?? program
     guard path.hasPrefix("/"), !path.contains("/../"),
       !["/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/"].contains(where: path.hasPrefix),
-      program.hasSuffix(".sh") || !interpreters.split(separator: " ").contains(stem),
+      program.hasSuffix(".sh")
+        || !Self.interpreters.split(separator: " ").contains(where: stems.contains),
       let probe = HealthCheck.Probe(
-        "program:" + ([program] + arguments).map(CommandWords.quoted).joined(separator: " "))
+        "program:" + ([stored] + arguments).map(CommandWords.quoted).joined(separator: " "))
     else { return nil }
+    paths[stored] = path
     line.note(
       "copy \(path) into addresses.programs (/etc/quoin/programs) on each host"
-        + (isWrapped ? ", executable and with a #! line" : "") + "; it will run without privileges",
-      .action)
+        + (stored == program ? "" : ", as \(stored)")
+        + (isWrapped ? ", executable and with a #! line" : "")
+        + ", unless its arguments can name a command; it will run without privileges", .action)
     return probe.description
   }
 }

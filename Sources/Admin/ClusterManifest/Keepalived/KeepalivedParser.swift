@@ -133,11 +133,13 @@ struct KeepalivedParser {
     }
     var (words, word, quote) = ([String](), String?.none, Character?.none)
     var previous: Character = " "
+    // keepalived takes a lone apostrophe literally, as in a password.
+    let hasSingleQuotes = text.count { $0 == "'" } > 1
     for character in String(text) + " " {
       defer { previous = previous == "\\" && character == "\\" ? " " : character }
       if let closing = quote {
         if character == closing, previous != "\\" { quote = nil } else { word?.append(character) }
-      } else if character == "\"" || character == "'" && word == nil {
+      } else if character == "\"" || character == "'" && word == nil && hasSingleQuotes {
         (word, quote) = (word ?? "", character)
       } else if character == "{" && previous == "$" {
         // An undefined parameter stays in its word, which then is no valid value.

@@ -14,6 +14,7 @@ package struct KeepalivedTranslation {
   private var taken = Set<String>()
   /// The top-level blocks by their first two words, such as `vrrp_script` and its name.
   private let blocks: [[String]: Statement]
+  private let checks: KeepalivedChecks
 
   /// - Parameter configID: selects the lines that start with `@`, as keepalived's option does.
   package init(_ path: String, files: KeepalivedFiles = .local, configID: String? = nil)
@@ -22,6 +23,7 @@ package struct KeepalivedTranslation {
     let parser = try KeepalivedParser(path, files: files, configID: configID)
     let root = parser.root
     blocks = Dictionary(root.children.map { (Array($0.words.prefix(2)), $0) }) { first, _ in first }
+    checks = KeepalivedChecks(blocks: blocks)
     servers = KeepalivedVirtualServer.all(in: root, blocks: blocks)
     _ = root.entries("global_defs")
     var grouped = Set<Int>()
@@ -84,7 +86,6 @@ package struct KeepalivedTranslation {
     var definition = ServiceAddressDefinition(primary.address)
     let name = (block.use(1) ?? "").map { ServiceAddress.isName("a\($0)") ? $0 : "_" }
     definition.attempt(block) { $0.name = String(name) }
-    let checks = KeepalivedChecks(blocks: blocks)
     for source in instances.contains(where: { $0 === block }) ? instances : [block] + instances {
       source.use(1)
       checks.add(trackedBy: source, to: &definition)

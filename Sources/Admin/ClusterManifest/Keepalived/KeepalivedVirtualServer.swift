@@ -6,6 +6,8 @@ internal import NetworkTypes
 struct KeepalivedVirtualServer {
   private typealias Balancer = ServiceAddressDefinition.Balancer
 
+  private static let noCheck = [["backend_check", "none"]]
+
   let address: String
   let block: KeepalivedStatement
   private let port: UInt16
@@ -43,6 +45,9 @@ struct KeepalivedVirtualServer {
     guard ["NAT", "DR"].contains(method), let transport else {
       return block.skip("a balancer forwards only TCP and UDP, by NAT or direct routing")
     }
+    if block.setting("protocol") == nil {
+      block.note("without a protocol it becomes TCP, but some versions of keepalived assume UDP")
+    }
     var balancer = Balancer(port: port, transport: transport)
     balancer.mode = method == "DR" ? .direct : .nat
     // The prefix keeps the balancer valid until it has a backend.
@@ -60,8 +65,8 @@ struct KeepalivedVirtualServer {
       guard draft.attempt(server, { $0.balancers[0].backends.append(backend) }) else { continue }
       let own = checkSettings(
         of: server, backendPort: String(target.split(separator: ":").last ?? ""))
-      if let check, check != own { server.note("it gets the check of the first real_server") }
-      check = check ?? own
+      if let check, check != own { server.note("all backends get the first check that is given") }
+      if check == nil || check == Self.noCheck { check = own }
     }
     guard let check else { return block.skip("it has no real_server that could be translated") }
     for pair in check { draft.attempt(block) { try $0.balancers[0].set(pair[0], text: pair[1]) } }
@@ -99,7 +104,7 @@ struct KeepalivedVirtualServer {
   private func checkSettings(of server: KeepalivedStatement, backendPort: String) -> [[String]] {
     guard let checker = server.all("TCP_CHECK", "HTTP_GET", "SSL_GET").first else {
       let isChecked = server.children.contains { $0.keyword.hasSuffix("_CHECK") }
-      return isChecked ? [] : [["backend_check", "none"]]
+      return isChecked ? [] : Self.noCheck
     }
     checker.use(0)
     let url = checker.all("url").first
