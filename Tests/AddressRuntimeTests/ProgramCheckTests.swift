@@ -64,12 +64,17 @@ struct ProgramCheckTests {
     let files = [
       "1/stat": "1 (init) S 0", "2/stat": "2 (dead) Z 1", "3/stat": "3 (a) S (b) Z 1",
       "4/stat": "4 (kube-controller) S 1", "4/cmdline": "/bin/kube-controller-manager\0-v\0",
+      "5/stat": "5 (threads) Z 1 5 5 0 -1 0 0 0 0 0 0 0 0 0 20 0 2 0 7",
+      "6/stat": "6 (exited) Z 1 6 6 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 7",
     ]
-    let names = ["init", "ini", "dead", "a", "kube-controller-manager", "kube-controller-other"]
+    let names = [
+      "init", "ini", "dead", "a", "kube-controller-manager", "kube-controller-other", "threads",
+      "exited",
+    ]
     let found = try await withDirectory(files) { proc in
       names.filter { ProcessCheck.failure($0, in: proc) == nil }
     }
-    #expect(found == ["init", "kube-controller-manager"])
+    #expect(found == ["init", "kube-controller-manager", "threads"])
   }
 
   @Test("a /proc that hides other users' processes is named as the cause")

@@ -24,9 +24,13 @@ enum ProcessCheck {
     let stat = start(of: directory + "/stat")
     guard let open = stat.firstIndex(of: UInt8(ascii: "(")),
       let close = stat.lastIndex(of: UInt8(ascii: ")")), open < close, close + 2 < stat.count,
-      stat[(open + 1)..<close].elementsEqual(name.utf8.prefix(15)),
-      !"ZX".utf8.contains(stat[close + 2])
+      stat[(open + 1)..<close].elementsEqual(name.utf8.prefix(15))
     else { return false }
+    // A process whose main thread has exited is shown as a zombie, but still has other threads.
+    let threads = stat[(close + 2)...].split(separator: 0x20).dropFirst(17).first
+    guard !"ZX".utf8.contains(stat[close + 2]) || threads?.elementsEqual("1".utf8) == false else {
+      return false
+    }
     // The kernel keeps 15 bytes of a name. The rest is in the command line, where a script comes
     // after its interpreter.
     return name.utf8.count <= 15
