@@ -51,6 +51,12 @@ struct DiffCommand: AsyncParsableCommand {
     let end = try await to?.revision(in: client) ?? latest
     if start == nil, let item = try await client.get(key.bytes, revision: end) {
       start = Revision(item.modRevision.number - 1)
+      do throws(ClientError) { _ = try await client.get(key.bytes, revision: start) } catch {
+        guard error.code == .compacted else { throw error }
+        throw CommandFailure(
+          "\(key) last changed at revision \(item.modRevision.number), and the history before "
+            + "that is compacted", status: CommandFailure.Status(error))
+      }
     }
     let advice = isKey ? "; for a prefix, add --prefix" : ""
     guard let start else {

@@ -54,7 +54,7 @@ struct EditCommand: AsyncParsableCommand {
         throw failure
       }
       // `put --file` is verbatim, so the file must not keep the editor's newline.
-      if new != old, (try? draft.read()) == new { try? draft.save(new) }
+      if let edited = try? draft.read() { try? draft.save(edited) }
       let lease = item?.lease.map { " --lease \($0.number)" } ?? ""
       throw CommandFailure(
         "\(failure.message); your edit is kept in \(draft.path), which kvctl put\(lease) --file "
