@@ -41,6 +41,8 @@ struct PasswordRotationTests {
     store = try store.restored()
     let end = store.appliedTime.milliseconds + 60_000
     #expect(store.stateHash == hash && store.nextDue?.milliseconds == end)
+    // A node that is short of memory compacts again only when this is false.
+    #expect(!store.hasHistoryToFree)
     store.advance(to: store.appliedIndex.next, time: LogTime(milliseconds: end - 1))
     #expect(store.rejection(of: .clusterStatus, by: old) == nil)
     let before = store.authHash

@@ -90,7 +90,7 @@ struct MemoryShortage: Sendable {
   mutating func compaction(of store: Store, isFull: Bool, at now: Instant) -> Revision? {
     guard isFull || used >= percent(Limits.shortagePercent), now >= nextAttempt else { return nil }
     // The measurement does not yet show what earlier compactions free.
-    guard store.nextDue == nil, store.heldVersions == 0 else { return nil }
+    guard !store.hasHistoryToFree, store.heldVersions == 0 else { return nil }
     nextAttempt = now + Limits.shortagePause
     guard !exchange(&isFreeing, with: false) else { return nil }
     let size = store.statistics.estimatedMemory

@@ -7,13 +7,17 @@ extension Store {
   /// compacted history waits to be freed and no old password to be dropped. Both happen as entries
   /// are applied, so an idle cluster needs these extra entries.
   public var nextDue: LogTime? {
-    let isDue =
-      garbage.next(compacted: contents.compacted.number, at: level) != nil
+    let pause = Limits.collectionBatch / Limits.versionsFreedPerMillisecond
+    let due =
+      hasHistoryToFree ? contents.appliedTime.milliseconds + pause : contents.auth.nextOverlapEnd
+    return due == .max ? nil : LogTime(milliseconds: due)
+  }
+
+  /// Whether some compacted history has not been freed yet.
+  package var hasHistoryToFree: Bool {
+    garbage.next(compacted: contents.compacted.number, at: level) != nil
       || contents.deletions.nextDue.map { mayDropDeletion(of: $0) } ?? false
       || deletionWithCompactedValues != nil
-    let pause = Limits.collectionBatch / Limits.versionsFreedPerMillisecond
-    let due = isDue ? contents.appliedTime.milliseconds + pause : contents.auth.nextOverlapEnd
-    return due == .max ? nil : LogTime(milliseconds: due)
   }
 
   /// Frees the memory of a batch of compacted key versions that no `StoreView` can read any more.
