@@ -190,6 +190,21 @@ final class UnreadResponseTests {
     #expect(watch.payload == 910_000 && !subscription.isCancelled)
   }
 
+  @Test("the first part of a revision reserves for a later one that is all escapes")
+  func escapedParts() throws {
+    http.server.group.unsentBytes.resize(to: 256 << 20)
+    let watch = try get("/v1/watch?key=a", as: "ann")
+    publish(event(10_000, isPart: true), read: watch.read)
+    let reserved = used
+    watch.read()
+    let events = Array(
+      repeating: KeyEvent(.put(.example("a", Bytes(repeating: 1, count: 900_000)))), count: 5)
+    emit(
+      .changes([RevisionEvents(revision: Revision(41), events: events, isPart: false)]),
+      to: try #require(http.node.subscriptions.first))
+    #expect(used <= reserved)
+  }
+
   @Test("a watch that is closed while it waits holds nothing")
   func closed() throws {
     for watch in try stall(20, as: "ann", size: 100_000) { watch.close() }

@@ -151,8 +151,8 @@ package struct Limits: Hashable, Sendable {
   /// field names, 29 for the date, 20 for each of up to nine numbers, and 190 for the dashboard's
   /// Content-Security-Policy.
   static let responseHeadBytes = 848
-  /// The store's largest page of events.
-  static let eventPageBytes = 4 << 20
+  /// The store's largest page of events: 4 MiB, and a last event with its previous value.
+  static let eventPageBytes = 7 << 20
   /// The most bytes of JSON that one byte of a value can take, as `\u0000`.
   static let jsonExpansion = 6
   /// Maximum width of a JSON array or object that the OpenAPI document prints on a single line.

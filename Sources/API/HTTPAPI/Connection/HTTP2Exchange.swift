@@ -163,7 +163,12 @@ final class HTTP2Exchange: HTTP2RequestHandler, ClientReplyReceiver, ResponseChu
     }
     connection.recordReply(to: &exchange, renderer, start)
     // A read is rejected before it is rendered, which is the expensive part.
-    if output != nil, case .range = reply.body, !reserve(reply.bufferedBytes) {
+    let isRead =
+      switch reply.body {
+      case .range, .found(.history), .found(.keys): true
+      default: false
+      }
+    if output != nil, isRead, !reserve(reply.bufferedBytes) {
       return respond(.rejection(.tooManyResponseBytes))
     }
     respond(.reply(reply, renderer))

@@ -79,11 +79,13 @@ final class WatchResponseSource: StreamingResponseSource {
     if case .more(let lines) = chunk, case .changes(let revisions) = reply.body {
       // A revision cannot pause once a part is sent, so its first part reserves for the later ones.
       isPart = revisions.last?.isPart == true
-      size = max(lines.count, isPart ? Limits.eventPageBytes : 0)
+      size = max(lines.count, isPart ? Limits.eventPageBytes * Limits.jsonExpansion : 0)
     }
     if isMidRevision { memory.grow(to: size) }
     // Wait for twice the size, because more events may have arrived by then.
-    guard size <= server.limits.smallBodyBytes || memory.tryReserve(size) else { return 2 * size }
+    guard size <= server.limits.smallBodyBytes || memory.tryReserve(size) else {
+      return isPart ? size : 2 * size
+    }
     isMidRevision = isPart
     return nil
   }
