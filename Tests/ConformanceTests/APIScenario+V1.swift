@@ -263,7 +263,9 @@ extension APIScenario {
     try await expectRejection(v1: "permission_denied") { try await other.get(prefix + "a") }
     #expect(try await root.call("POST", user + "/certificate").key.text.contains("PRIVATE KEY"))
     let change = ["old_password": "other-s3cret", "password": "third-s3cret", "overlap": "1h"]
-    try await other.call("POST", "/v1/auth/password", change)
+    for _ in 0..<2 {
+      try await other.call("POST", "/v1/auth/password", change, headers: ["Idempotency-Key": name])
+    }
     try await other.call("GET", "/v1/users")
     try await root.call("POST", user + "/revoke-tokens")
     try await expectRejection(v1: "unauthenticated") { try await other.get(prefix + "a") }

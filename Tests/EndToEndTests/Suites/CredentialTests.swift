@@ -36,6 +36,10 @@ extension EndToEnd {
             within as next get app/1
             kvctl ca rotate --finish --data c
             within as next get app/1
+            root auth disable
+            within fails 'authentication is disabled' k user cert app --to open --cacert $ca \\
+              --endpoints https://$host:7383 --cert next.pem --key next.key --force
+            root user cert app --to open --force
             """)
       }
     }

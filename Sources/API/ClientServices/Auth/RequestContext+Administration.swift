@@ -30,20 +30,36 @@ extension RequestContext {
     from old: Bytes, to password: Bytes, overlap: UInt64, _ options: WriteOptions,
     _ completion: @escaping Completion<CommandResult>
   ) {
-    guard let user = caller?.name, let authenticator = services.authenticator else {
+    guard let user = caller?.name else {
       return completion(.failure(.badRequest("authentication is disabled, so there is no user")))
     }
-    logIn(user, password: old) { login in
-      if case .failure(let error) = login {
-        return completion(.failure(error.isDenial ? .wrongOldPassword : error))
-      }
-      guard case .success(let token) = login else { return }
-      // Write as the caller that this password identifies: the store checks its version.
-      authenticator.identify(.token(Bytes(token.text.utf8)), isStillNeeded: { true }) { verified in
-        guard case .success(let caller) = verified,
-          caller == .user(user, password: authenticator.password(of: user)?.number ?? 0)
-        else { return completion(.failure(.wrongOldPassword)) }
+    verifyCurrent(old, of: user) { result in
+      switch result {
+      case .success(let caller):
         self.child(as: caller).rotatePassword(of: user, to: password, overlap, options, completion)
+      case .failure(.wrongOldPassword) where options.idempotencyKey != nil:
+        // An earlier attempt may have made the change, which is why the old password fails.
+        self.verifyCurrent(password, of: user) {
+          let done = CommandResult(revision: self.header.revision, outcome: .authChanged)
+          completion($0.map { _ in done })
+        }
+      case .failure(let error): completion(.failure(error))
+      }
+    }
+  }
+
+  /// Returns the caller that `password` identifies, so that the store can check its version.
+  private func verifyCurrent(
+    _ password: Bytes, of user: String, _ completion: @escaping Completion<Caller>
+  ) {
+    logIn(user, password: password) { [authenticator = services.authenticator] login in
+      switch login {
+      case .failure(let error): completion(.failure(error.isDenial ? .wrongOldPassword : error))
+      case .success(let token):
+        let current = Caller.user(user, password: authenticator?.password(of: user)?.number ?? 0)
+        authenticator?.identify(.token(Bytes(token.text.utf8)), isStillNeeded: { true }) {
+          completion((try? $0.get()) == current ? .success(current) : .failure(.wrongOldPassword))
+        }
       }
     }
   }
@@ -118,6 +134,8 @@ extension RequestContext {
 
 extension ClientError {
   fileprivate static let wrongOldPassword = ClientError(
-    .permissionDenied, "the old password is not this user's current one; nothing was changed",
+    .permissionDenied,
+    "the old password is not this user's current one; if an earlier attempt got no response, try "
+      + "the new password",
     outcome: .notApplied, retryable: false)
 }

@@ -207,6 +207,15 @@ extension Request {
       services.synchronize { synchronized in
         do throws(ClientError) {
           _ = try synchronized.get()
+          if let denial = self.denial(on: server) { throw denial }
+          // A certificate outlives the time without authentication, so not just anyone may get one.
+          guard self.caller != nil || self.credential == .rootCertificate else {
+            throw ClientError(
+              .permissionDenied,
+              "while authentication is disabled, only kvctl on a member's machine can issue a "
+                + "certificate; run it there as root, or run kvctl auth enable first",
+              outcome: .notApplied, retryable: false)
+          }
           try services.requireLifecycle(for: "a user's certificate")
           guard let creation = services.authenticator?.creation(of: self.name) else {
             throw ClientError(.auth(.noSuchUser))
