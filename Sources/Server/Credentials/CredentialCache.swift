@@ -7,7 +7,6 @@ internal import Synchronization
 /// The verified passwords and the hashing threads that all of a node's `UserAuthenticator`s share.
 package final class CredentialCache: Sendable {
   struct Login: Sendable {
-    let passwordVersion: UInt64
     let permissionsVersion: UInt64
     let token: AccessToken
     let cachedUntil: UInt64

@@ -114,7 +114,7 @@ package final class UserAuthenticator: Authenticator {
         return completion(.failure(.wrongPassword))
       }
       verify(user, password, needsToken: false, isWanted) { result in
-        completion(result.map { .user(user, password: $0.passwordVersion) })
+        completion(result.map { .user(user, password: $0.token.passwordVersion) })
       }
     }
   }
@@ -208,7 +208,7 @@ package final class UserAuthenticator: Authenticator {
     let prefix = "\(entry?.passwordVersion ?? 0):\(user.utf8.count):\(user)"
     let digest = cache.digest(Array(prefix.utf8)[...] + password)
     if let entry, let login = cache.login(for: digest), login.cachedUntil > clock(),
-      entry.password(version: login.passwordVersion) != nil,
+      entry.password(version: login.token.passwordVersion) != nil,
       !needsToken || login.permissionsVersion == permissions?.permissionsVersion(of: entry)
     {
       return completion(.success(login))
@@ -265,8 +265,10 @@ package final class UserAuthenticator: Authenticator {
     let cached = min(Limits.cacheMilliseconds, lifetimes.margin, lifetimes.fixed / 4)
     return .success(
       CachedLogin(
-        passwordVersion: version, permissionsVersion: permissionsVersion,
-        token: AccessToken(text: text, expiry: now + lifetimes.fixed, renewableText: renewable),
+        permissionsVersion: permissionsVersion,
+        token: AccessToken(
+          text: text, expiry: now + lifetimes.fixed, renewableText: renewable,
+          passwordVersion: version),
         cachedUntil: now + cached))
   }
 

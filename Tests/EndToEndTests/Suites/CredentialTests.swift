@@ -51,6 +51,9 @@ extension EndToEnd {
           Self.prelude + """
             fails permission_denied app old user passwd root --password-file new
             app old user passwd --password-file new --overlap 1h
+            root user passwd app --password-file new --overlap 1h
+            root user ls -o table | grep 'old one until'
+            fails 'name the user' root user passwd --password-file new
             app old put app/1 x; app new put app/1 y
             fails 'not this user.s current' app old user passwd --password-file old
             root user revoke-tokens app

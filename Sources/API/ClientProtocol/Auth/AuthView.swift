@@ -30,6 +30,9 @@ public struct UserView: Hashable, Sendable {
   /// password.
   public let password: UInt64
   public let roles: [String]
+  /// The log time at which the previous password stops working, in milliseconds. It is not encoded,
+  /// because nodes do not send views to each other.
+  package var overlapEnd: UInt64?
 
   public init(name: String, password: UInt64, roles: [String]) {
     self.name = name

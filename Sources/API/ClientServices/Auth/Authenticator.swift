@@ -20,8 +20,13 @@ package struct AccessToken: Hashable, Sendable {
   package let expiry: UInt64
   /// A token that stays valid while it is in use, for etcd's API. Nil below feature level 7.
   package var renewableText: String?
+  /// The version of the password that was given (`UserView.password`).
+  package let passwordVersion: UInt64
 
-  package init(text: String, expiry: UInt64, renewableText: String? = nil) {
+  package init(
+    text: String, expiry: UInt64, renewableText: String? = nil, passwordVersion: UInt64 = 0
+  ) {
+    self.passwordVersion = passwordVersion
     (self.text, self.expiry, self.renewableText) = (text, expiry, renewableText)
   }
 }

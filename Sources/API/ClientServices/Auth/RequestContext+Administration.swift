@@ -33,34 +33,17 @@ extension RequestContext {
     guard let user = caller?.name else {
       return completion(.failure(.badRequest("authentication is disabled, so there is no user")))
     }
-    verifyCurrent(old, of: user) { result in
-      switch result {
-      case .success(let caller):
-        self.child(as: caller).rotatePassword(of: user, to: password, overlap, options, completion)
-      case .failure(.wrongOldPassword) where options.idempotencyKey != nil:
-        // An earlier attempt may have made the change, which is why the old password fails.
-        self.verifyCurrent(password, of: user) {
-          let done = CommandResult(revision: self.header.revision, outcome: .authChanged)
-          completion($0.map { _ in done })
-        }
-      case .failure(let error): completion(.failure(error))
+    logIn(user, password: old) { login in
+      if case .failure(let error) = login, !error.isDenial { return completion(.failure(error)) }
+      if let caller = (try? login.get()).flatMap({ self.currentCaller($0, of: user) }) {
+        // Write as the caller that the old password identifies: the store checks its version.
+        return self.child(as: caller)
+          .rotatePassword(of: user, to: password, overlap, options, completion)
       }
-    }
-  }
-
-  /// Returns the caller that `password` identifies, so that the store can check its version.
-  private func verifyCurrent(
-    _ password: Bytes, of user: String, _ completion: @escaping Completion<Caller>
-  ) {
-    logIn(user, password: password) { [authenticator = services.authenticator] login in
-      switch login {
-      case .failure(let error): completion(.failure(error.isDenial ? .wrongOldPassword : error))
-      case .success(let token):
-        let current = Caller.user(user, password: authenticator?.password(of: user)?.number ?? 0)
-        authenticator?.identify(.token(Bytes(token.text.utf8)), isStillNeeded: { true }) {
-          completion((try? $0.get()) == current ? .success(current) : .failure(.wrongOldPassword))
-        }
-      }
+      let reject = { completion(.failure(.wrongOldPassword)) }
+      guard options.idempotencyKey != nil else { return reject() }
+      // An earlier attempt may have made the change, which is why the old password fails.
+      self.ifCurrent(password, of: user, completion, otherwise: reject)
     }
   }
 
@@ -74,9 +57,39 @@ extension RequestContext {
     } catch {
       return completion(.failure(error))
     }
-    writeAuthChanges(withPassword: password, options, completion) {
-      [.rotatePassword(user, $0, overlap: overlap)]
+    let write = {
+      self.writeAuthChanges(withPassword: password, options, completion) {
+        [.rotatePassword(user, $0, overlap: overlap)]
+      }
     }
+    guard overlap > 0 else { return write() }
+    // A repeated rotation would end the password that the service still uses.
+    ifCurrent(password, of: user, completion, otherwise: write)
+  }
+
+  /// Succeeds without a write if `password` is already the user's current one.
+  private func ifCurrent(
+    _ password: Bytes, of user: String, _ completion: @escaping Completion<CommandResult>,
+    otherwise: @escaping () -> Void
+  ) {
+    submit(.examine(.keys([]), .linearizable)) { reply in
+      if case .failed(let error) = reply.body { return completion(.failure(error)) }
+      self.services.authenticator?.logIn(user, password: password, isStillNeeded: { !self.isEnded })
+      { login in
+        guard !self.isEnded else { return }
+        if case .failure(let error) = login, !error.isDenial { return completion(.failure(error)) }
+        guard (try? login.get()).flatMap({ self.currentCaller($0, of: user) }) != nil else {
+          return otherwise()
+        }
+        completion(.success(CommandResult(revision: reply.header.revision, outcome: .authChanged)))
+      }
+    }
+  }
+
+  /// The caller that a login identifies, unless it was made with a replaced password.
+  private func currentCaller(_ token: AccessToken, of user: String) -> Caller? {
+    let version = services.authenticator?.password(of: user)?.number
+    return token.passwordVersion == version ? .user(user, password: token.passwordVersion) : nil
   }
 
   /// Enables authentication.

@@ -259,6 +259,7 @@ extension ReplyRenderer {
       response.json.beginObject()
       response.json.member("name", user.name)
       response.json.member("password", user.password > 0)
+      if let end = user.overlapEnd { response.json.member("overlap_end_ms", end) }
       response.json.name("roles")
       response.json.beginArray()
       for role in user.roles { response.json.value(role) }

@@ -95,4 +95,6 @@ public struct UserAccount: Hashable, Sendable {
   /// False for a user who authenticates only by client certificate.
   public let hasPassword: Bool
   public let roles: [String]
+  /// When the previous password stops working, in milliseconds since the Unix epoch.
+  public let overlapEnd: UInt64?
 }

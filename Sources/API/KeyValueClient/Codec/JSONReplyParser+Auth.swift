@@ -48,17 +48,21 @@ extension JSONReplyParser {
 
   private static func user(_ scanner: inout JSONScanner) throws(JSONError) -> UserAccount {
     var (user, hasPassword, roles) = (String?.none, false, [String]())
+    var overlapEnd: UInt64?
     try members(&scanner) { name, scanner throws(JSONError) in
       switch name {
       case "name": user = try scanner.readString()
       case "password": hasPassword = try scanner.readBool()
+      case "overlap_end_ms": overlapEnd = try scanner.readUInt64()
       case "roles":
         roles = try array(&scanner) { scanner throws(JSONError) in try scanner.readString() }
       default: return false
       }
       return true
     }
-    return UserAccount(name: try required(user, "name"), hasPassword: hasPassword, roles: roles)
+    return UserAccount(
+      name: try required(user, "name"), hasPassword: hasPassword, roles: roles,
+      overlapEnd: overlapEnd)
   }
 
   private static func role(_ scanner: inout JSONScanner) throws(JSONError) -> RoleView {

@@ -19,12 +19,12 @@ extension UsersCommand {
           kvctl user passwd shop --overlap 24h
         """)
 
-    @Argument(help: "User name. The default is the current user.") var name: String?
+    @Argument(help: "User name. Without the root role, it can be omitted.") var name: String?
     @Option(help: ArgumentHelp("Read the new password from this file.", valueName: "path"))
     var passwordFile: String?
     @Option(
       help: ArgumentHelp(
-        "Keep the old password and its tokens valid for this long, such as 24h.",
+        "Keep the old password and its tokens valid for this long, with a unit: 24h.",
         valueName: "duration"))
     var overlap: LongDurationArgument?
     @OptionGroup var connection: ConnectionOptions
@@ -37,6 +37,10 @@ extension UsersCommand {
         throw CommandFailure("authentication is disabled, so name the user", status: .usage)
       }
       let roles = name == current ? try await client.users().first { $0.name == name }?.roles : nil
+      // An unset variable must not change the administrator's own password.
+      guard self.name != nil || roles?.contains(AuthChange.root) == false else {
+        throw CommandFailure("name the user, as in kvctl user passwd \(name)", status: .usage)
+      }
       var old: String?
       if roles?.contains(AuthChange.root) == false {
         if case .password(_, let password)? = client.configuration.effectiveCredentials {
@@ -50,6 +54,9 @@ extension UsersCommand {
         try await client.changePassword(from: old, to: new, overlap: overlap?.duration)
       } else {
         try await client.setPassword(new, ofUser: name, overlap: overlap?.duration)
+      }
+      if overlap != nil {
+        Terminal.printError("kvctl user ls -o table shows until when \(name)'s old password works")
       }
       try output.print { $0.member("name", name) }
     }
@@ -68,7 +75,9 @@ extension UsersCommand {
         """)
 
     @Argument(help: "User name.") var name: String
-    @Option(help: ArgumentHelp("How long it is valid. The default is 365d.", valueName: "duration"))
+    @Option(
+      help: ArgumentHelp(
+        "How long it is valid, with a unit: 90d. The default is 365d.", valueName: "duration"))
     var validFor: LongDurationArgument?
     @Option(help: ArgumentHelp("Write PATH.pem and PATH.key instead.", valueName: "path"))
     var to: String?
@@ -79,7 +88,10 @@ extension UsersCommand {
     func run() async throws {
       guard let path = to ?? (name.contains("/") ? nil : name), !path.isEmpty,
         !path.hasSuffix("/"), to == nil || FileKind.of(path) != .directory
-      else { throw CommandFailure("name the files with --to, as in --to dir/ann", status: .usage) }
+      else {
+        throw CommandFailure(
+          "--to needs a file name without its ending: --to dir/ann", status: .usage)
+      }
       let (certificate, key) = (path + ".pem", path + ".key")
       for file in [certificate, key] { try FileKind.checkIsNew(file, isForced: force) }
       let issued = try await connection.client(dialer: Dialer())

@@ -2,6 +2,7 @@ internal import ArgumentParser
 internal import ClusterAdmin
 internal import JSONText
 internal import KeyValueClient
+internal import RaftTypes
 
 struct UsersCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -34,9 +35,10 @@ struct UsersCommand: AsyncParsableCommand {
       case .table:
         var table = Table([("USER", .left), ("ROLES", .left), ("AUTHENTICATION", .left)])
         for user in users {
+          let overlap = user.overlapEnd.map { "; old one until \(LogTime(milliseconds: $0).utc)" }
           table.add([
             user.name, user.roles.joined(separator: ", "),
-            user.hasPassword ? "password" : "certificate",
+            user.hasPassword ? "password" + (overlap ?? "") : "certificate",
           ])
         }
         for line in table.lines { try printer.line(line) }

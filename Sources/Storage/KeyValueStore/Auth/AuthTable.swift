@@ -115,7 +115,7 @@ package struct AuthTable: Sendable {
   func view(for caller: Caller?) -> AuthView {
     var view = view(for: caller, user: caller?.name, role: nil)
     if view.isWhole {
-      view.users = users.map { UserView(name: $0, password: $1.passwordVersion, roles: $1.roles) }
+      view.users = users.map { $1.view(named: $0) }
       view.roles = roles.map { RoleView(name: $0, permissions: $1.permissions) }
     } else {
       view.roles = view.users.flatMap(\.roles).compactMap(roleView)
@@ -129,7 +129,7 @@ package struct AuthTable: Sendable {
     var view = AuthView(
       isEnabled: isEnabled, changes: changes, isWhole: seesAll, users: [], roles: [])
     if let user, seesAll || user == caller?.name, let found = users[user] {
-      view.users = [UserView(name: user, password: found.passwordVersion, roles: found.roles)]
+      view.users = [found.view(named: user)]
     }
     let ownRoles = caller?.name.flatMap { users[$0]?.roles } ?? []
     if let role, seesAll || ownRoles.contains(role), let found = roleView(role) {

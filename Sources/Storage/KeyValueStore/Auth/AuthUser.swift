@@ -24,6 +24,12 @@ package struct AuthUser: Hashable, Sendable {
   package internal(set) var creation: UInt64 = 0
   package internal(set) var overlap: Overlap?
 
+  func view(named name: String) -> UserView {
+    var view = UserView(name: name, password: passwordVersion, roles: roles)
+    view.overlapEnd = overlap?.end
+    return view
+  }
+
   /// The password that has this version, if it still works.
   package func password(version: UInt64) -> PasswordRecord? {
     version == passwordVersion ? password : overlap?.version == version ? overlap?.password : nil
