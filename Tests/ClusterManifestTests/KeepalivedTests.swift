@@ -135,6 +135,17 @@ struct KeepalivedTests {
     #expect(!translation.yamlLines.contains { $0.contains("none") })
   }
 
+  @Test("a typo, an undefined parameter and a bad time each get a note on their own line")
+  func mistakes() throws {
+    let typo = try translate("vrrp_instance web {\nvirtual_ipadress {\n10.0.0.1\n}\n}")
+    #expect(typo.notes.contains { $0.keyword == "virtual_ipadress" })
+    let script = "vrrp_script s {\nscript /opt/s\ninterval 2s\nfall 4\n}\n"
+    let translation = try translate(script + instance("interface ${IF}\ntrack_script {\ns\n}"))
+    #expect(translation.notes.contains { $0.lines == 3...3 && $0.kind == .untranslated })
+    #expect(translation.notes.contains { $0.keyword == "interface" && $0.kind == .action })
+    #expect(translation.yamlLines.contains("    fall: 4"))
+  }
+
   @Test("what exceeds a limit gets a note, and the rest is still valid")
   func limits() throws {
     let addresses = (2...40).map { "10.0.0.\($0)\n" }.joined()

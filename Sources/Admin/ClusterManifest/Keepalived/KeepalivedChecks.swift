@@ -56,11 +56,12 @@ final class KeepalivedChecks {
     // keepalived's defaults. A script's timeout is its interval.
     let interval = block.setting("interval")?.seconds ?? "1s"
     var timed = address
-    timed.attempt(block) {
-      try $0.set("interval", text: interval)
-      try $0.set("timeout", text: block.setting("timeout")?.seconds ?? interval)
-      for key in ["rise", "fall"] { try $0.set(key, text: block.setting(key)?.use(1) ?? "1") }
-    }
+    let timing = [
+      ("interval", interval), ("timeout", block.setting("timeout")?.seconds ?? interval),
+      ("rise", block.setting("rise")?.use(1) ?? "1"),
+      ("fall", block.setting("fall")?.use(1) ?? "1"),
+    ]
+    for (key, text) in timing { timed.attempt(block) { try $0.set(key, text: text) } }
     if isFirst { address = timed }
     guard timed != address else { return }
     address.interval = max(address.interval ?? .seconds(1), timed.interval ?? .seconds(1))

@@ -138,11 +138,12 @@ struct KeepalivedParser {
     for character in String(text) + " " {
       defer { previous = previous == "\\" && character == "\\" ? " " : character }
       if let closing = quote {
-        if character == closing, previous != "\\" { quote = nil } else { word?.append(character) }
+        if character == closing, previous != "\\" { quote = nil }
+        if quote != nil || closing == "}" { word?.append(character) }
       } else if character == "\"" || character == "'" && word == nil && hasSingleQuotes {
         (word, quote) = (word ?? "", character)
       } else if character == "{" && previous == "$" {
-        // An undefined parameter stays in its word, which then is no valid value.
+        // An undefined parameter stays in its word, and gets a note.
         word?.append(character)
         quote = "}"
       } else if character.isWhitespace || character == "{" || character == "}" {

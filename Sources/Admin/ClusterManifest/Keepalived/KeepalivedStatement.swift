@@ -63,6 +63,12 @@ final class KeepalivedStatement {
     isSkipped = true
   }
 
+  /// Like `skip`, but the block's lines still get their own notes, one of which names the cause.
+  func reject(_ reason: String) {
+    usedWords = words.count
+    recorded.append(makeNote(reason, .untranslated, lines: line...max(line, lastLine)))
+  }
+
   private func makeNote(_ reason: String, _ kind: KeepalivedNote.Kind, lines: ClosedRange<Int>)
     -> KeepalivedNote
   {
@@ -80,6 +86,9 @@ final class KeepalivedStatement {
       skip(reason, kind)
     } else if !isSkipped, usedWords < words.count {
       note("word \(usedWords + 1) and the rest of the line are left out", .untranslated)
+    }
+    if !isSkipped, words.contains(where: { $0.hasPrefix("$") || $0.contains("${") }) {
+      note("a parameter in this line is not defined; correct the result by hand", .action)
     }
     return recorded.map { (order, $0) } + (isSkipped ? [] : children.flatMap { $0.finish() })
   }

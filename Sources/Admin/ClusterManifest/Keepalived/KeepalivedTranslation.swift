@@ -81,7 +81,7 @@ package struct KeepalivedTranslation {
     // Balancers listen only on the primary address.
     let balanced = all.filter { one in servers.contains { $0.address == one.address } }
     guard let primary = balanced.first ?? all.first else {
-      return block.skip("it has no virtual_ipaddress that could be translated")
+      return block.reject("it has no virtual_ipaddress that could be translated")
     }
     var definition = ServiceAddressDefinition(primary.address)
     let name = (block.use(1) ?? "").map { ServiceAddress.isName("a\($0)") ? $0 : "_" }
@@ -95,7 +95,8 @@ package struct KeepalivedTranslation {
         delay.skip("nopreempt or another instance of the group overrides it", .unneeded)
         continue
       }
-      definition.attempt(delay) { try $0.set("failback", text: delay.seconds) }
+      guard let time = delay.seconds else { continue }
+      definition.attempt(delay) { try $0.set("failback", text: time) }
     }
     let shared = definition
     for one in all where one.address != primary.address {
@@ -125,7 +126,8 @@ package struct KeepalivedTranslation {
         guard let ip = entry.use(0).flatMap(ServiceAddressDefinition.ipAddress),
           taken.count < Limits.virtualServers, taken.insert("\(ip)").inserted
         else {
-          entry.skip("it is not a unicast IP address, is listed twice, or is one of too many")
+          entry.skip(
+            "it is not a unicast IP address off loopback, is listed twice, or is one of too many")
           return nil
         }
         if entry.keyword.contains("/"), !entry.keyword.hasSuffix("/\(8 * ip.bytes.count)") {
@@ -181,9 +183,10 @@ extension ServiceAddressDefinition {
 
 extension KeepalivedStatement {
   /// The value as a duration. keepalived's times are in seconds, and may have a fraction.
-  var seconds: String {
+  var seconds: String? {
     let text = use(1) ?? ""
     let milliseconds = Double(text).flatMap { UInt32(exactly: ($0 * 1000).rounded()) }
-    return milliseconds.map { "\($0)ms" } ?? "\(text) seconds"
+    if milliseconds == nil { note("it is not a number of seconds without a unit", .untranslated) }
+    return milliseconds.map { "\($0)ms" }
   }
 }

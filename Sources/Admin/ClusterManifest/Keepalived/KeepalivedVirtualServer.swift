@@ -28,7 +28,9 @@ struct KeepalivedVirtualServer {
           !line.words[index].contains("/"), let port = line.use(index + 1).flatMap({ UInt16($0) }),
           port > 0
         else {
-          line.skip("a balancer needs one IP address and one port; not a range or a firewall mark")
+          line.skip(
+            "a balancer needs one IP address off loopback and one port; not a range or a firewall mark"
+          )
           continue
         }
         all.append(Self(address: "\(ip)", block: block, port: port))
@@ -68,7 +70,7 @@ struct KeepalivedVirtualServer {
       if let check, check != own { server.note("all backends get the first check that is given") }
       if check == nil || check == Self.noCheck { check = own }
     }
-    guard let check else { return block.skip("it has no real_server that could be translated") }
+    guard let check else { return block.reject("it has no real_server that could be translated") }
     for pair in check { draft.attempt(block) { try $0.balancers[0].set(pair[0], text: pair[1]) } }
     if let sorry = block.setting("sorry_server") {
       draft.attempt(sorry) { $0.balancers[0].fallback = endpoint(sorry, method) }
