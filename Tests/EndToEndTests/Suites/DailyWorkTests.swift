@@ -85,7 +85,7 @@ extension EndToEnd {
         kvctl put p/a 1; kvctl put p/ab 1; kvctl put p/same 1; kvctl put p/a 2; kvctl del p/ab
         printf '\377' | kvctl put p/bin -
         kvctl diff p/a >out
-        printf '%s\n' '--- p/a (revision 4)' '+++ p/a (revision 7)' '@@ -1,1 +1,1 @@' \
+        printf '%s\n' '--- p/a (revision 2)' '+++ p/a (revision 5)' '@@ -1,1 +1,1 @@' \
           -1 +2 | cmp - out
         changes() { kvctl diff "$@" -o json | jq -j '"\(.type) \(.key) \(.from.value);"'; }
         prints 'changed p/a 1;deleted p/ab 1;added p/bin null;' changes p/ --from 4

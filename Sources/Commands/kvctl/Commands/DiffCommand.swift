@@ -99,7 +99,9 @@ struct DiffCommand: AsyncParsableCommand {
     let isText = [old, new].allSatisfy { $0.item?.isText != false }
     for (mark, state) in [("---", old), ("+++", new)] {
       let note = state.item.map { isText ? "" : ", \($0.value.count) bytes" } ?? ", absent"
-      let header = "\(mark) \(EscapedText.string(key)) (revision \(state.revision.number)\(note))"
+      // Name the write, as history does: the compared revision may belong to another key.
+      let revision = (state.item?.modRevision ?? state.revision).number
+      let header = "\(mark) \(EscapedText.string(key)) (revision \(revision)\(note))"
       try printer.line(Terminal.styled(header, .bold))
     }
     guard isText else { return try printer.line("binary values differ; -o json prints them") }
