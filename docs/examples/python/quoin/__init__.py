@@ -252,6 +252,8 @@ def _segment(name: str | bytes) -> str:
 
 
 def _duration(seconds: float) -> str:
+    if not isinstance(seconds, int | float):
+        raise TypeError(f"a duration is a number of seconds, such as 10, not {seconds!r}")
     return f"{math.ceil(seconds * 1000)}ms"
 
 
@@ -877,14 +879,17 @@ class Client:
         *,
         ttl: float = 10,
         wait: float | None = None,
-        value: str | bytes = "",
+        value: str | bytes | None = None,
         slots: int = 1,
     ) -> Lock:
         """Acquires a lock, and renews it until it is released. Locks are not reentrant.
 
         Raises Locked after `wait` seconds; by default it waits as long as the cluster works.
-        `value` describes the holder. `slots` makes the lock a semaphore.
+        `value` describes the holder, by default as host and process. `slots` makes the lock a
+        semaphore, which has no value.
         """
+        if value is None:
+            value = f"{socket.gethostname()} pid {os.getpid()}" if slots == 1 else ""
         end = _now() + (math.inf if wait is None else wait)
         body = {"ttl": _duration(ttl), "slots": slots} | _encode_value(value)
         while True:
