@@ -24,7 +24,7 @@ struct AccessPlanner {
   }
 
   /// Grants precede revocations, so that replacing a role or permission interrupts no client. The
-  /// changes to the caller's own access come last, because they invalidate its login token.
+  /// changes to the caller's own access come last, because they may take away its access.
   private func phase(of step: ApplyStep, _ ownRoles: [String]) -> Int {
     switch step.operation {
     case .permit(let role, _): ownRoles.contains(role) ? 3 : 0
