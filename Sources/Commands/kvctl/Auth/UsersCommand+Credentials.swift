@@ -32,6 +32,7 @@ extension UsersCommand {
 
     func run() async throws {
       let client = try connection.client(dialer: Dialer())
+      try client.configuration.checkSecretsMayBeSent()
       let current = try await client.authenticationStatus().user
       guard let name = name ?? current else {
         throw CommandFailure("authentication is disabled, so name the user", status: .usage)
