@@ -93,8 +93,11 @@ struct UserAuthenticatorTests {
 
   @Test("a cached login serves no other user or password")
   func cache() async throws {
-    let harness = try await makeHarness()
-    try await harness.change(.addUser("an", password: try await harness.record("other")))
+    let harness = AuthenticatorHarness()
+    // Users that one command creates have the same password version.
+    try await harness.change(
+      .addUser("ann", password: try await harness.record("secret")),
+      .addUser("an", password: try await harness.record("other")))
     _ = try await harness.logIn("ann", "secret")
     await #expect(throws: ClientError.self) { try await harness.logIn("an", "nsecret") }
     // Base64 of `an:nsecret`.

@@ -104,7 +104,7 @@ final class CommandTreeTests {
     #expect(
       collecting == [
         "setup --unit", "setup --set", "address set --clear", "balancer set --clear",
-        "user add --role", "recover dismiss --data",
+        "user add --role", "recover dismiss --data", "address add --check", "address set --check",
       ])
   }
 

@@ -115,14 +115,14 @@ struct SizeLimitTests {
   @Test("pages of an etcd shrink for large values and grow again for small ones")
   func pages() {
     var size = AdaptivePageSize()
-    for _ in 0..<10 { size.received(keys: size.keys, bytes: 100 * size.keys) }
-    #expect(size.keys == 500)
+    for _ in 0..<12 { size.received(keys: size.keys, bytes: 100 * size.keys) }
+    #expect(size.keys == 2000)
     #expect(size.shrink() == true)
     size.received(keys: size.keys, bytes: SizeLimits.valueBytes * size.keys)
     #expect(size.keys == 2)
     #expect(size.shrink() == true)
     #expect(size.shrink() == false)
-    for _ in 0..<10 { size.received(keys: size.keys, bytes: 100 * size.keys) }
-    #expect(size.keys == 500)
+    for _ in 0..<12 { size.received(keys: size.keys, bytes: 100 * size.keys) }
+    #expect(size.keys == 2000)
   }
 }

@@ -151,14 +151,8 @@ struct MaxSizeCommandGenerator {
     case .disable: return [.auth([.disable])]
     case .addUser:
       return [.auth([.addUser(Self.name("\(random.next())"), password: Self.password)])]
-    case .setPassword:
-      return addUserAndRole + [.auth([.setPassword(user, pick([Self.password, nil]))])]
-    case .rotatePassword:
-      let rotation = AuthChange.rotatePassword(user, Self.password, overlap: pick([0, 1, .max]))
-      return addUserAndRole + [.auth([.setPassword(user, Self.password), rotation])]
-    case .renewToken:
-      let renewal = TokenRenewal(token: random.next(), expiry: .max, usedAt: .max)
-      return addUserAndRole + [.auth([.renewToken(user, renewal)])]
+    case .setPassword, .rotatePassword, .renewToken:
+      return addUserAndRole + [.auth(credentialChanges(kind, of: user))]
     case .removeUser: return addUserAndRole + [.auth([.removeUser(user)])]
     case .grantRole: return addUserAndRole + [grantRole]
     case .revokeRole: return addUserAndRole + [grantRole, .auth([.revoke(role: role, from: user)])]
@@ -168,6 +162,15 @@ struct MaxSizeCommandGenerator {
     case .forbid:
       return addUserAndRole + [permit, .auth([.forbid(role: role, permission.range)])]
     }
+  }
+
+  private mutating func credentialChanges(_ kind: CommandKind, of user: String) -> [AuthChange] {
+    if kind == .setPassword { return [.setPassword(user, pick([Self.password, nil]))] }
+    if kind == .renewToken {
+      return [.renewToken(user, TokenRenewal(token: random.next(), expiry: .max, usedAt: .max))]
+    }
+    let rotation = AuthChange.rotatePassword(user, Self.password, overlap: pick([0, 1, .max]))
+    return [.setPassword(user, Self.password), rotation]
   }
 
   private mutating func pinOperations(

@@ -8,8 +8,8 @@ final class KeepalivedChecks {
   private static let interpreters =
     "sh bash dash ash ksh zsh csh tcsh fish busybox python pypy perl ruby node nodejs deno php lua "
     + "luajit tclsh expect Rscript java pwsh awk gawk sed env sudo su runuser timeout "
-    + "xargs find nohup nice flock chroot nsenter ssh docker podman kubectl socat nc ncat curl wget psql "
-    + "mysql mariadb negate check_by_ssh systemctl"
+    + "xargs find nohup nice flock chroot nsenter ssh docker podman kubectl socat nc ncat "
+    + "curl wget psql mysql mariadb negate check_by_ssh systemctl"
 
   private let blocks: [[String]: KeepalivedStatement]
   /// The path that each program's name stands for.

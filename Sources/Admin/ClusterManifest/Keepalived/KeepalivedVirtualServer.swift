@@ -29,7 +29,7 @@ struct KeepalivedVirtualServer {
           port > 0
         else {
           line.skip(
-            "a balancer needs one IP address off loopback and one port; not a range or a firewall mark"
+            "a balancer needs one port and one IP address off loopback; no range or firewall mark"
           )
           continue
         }
