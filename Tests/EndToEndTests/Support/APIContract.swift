@@ -17,6 +17,12 @@ struct APIContract {
 
     var isCommand: Bool { fields.first?.word == "kvctl" }
     var arguments: [String] { fields[1].list?.compactMap(\.word) ?? [] }
+    /// 0.4.0 did not accept `-o json` for two balancer commands. They now succeed, which would also
+    /// change the responses of later steps.
+    var recordsRejectedJSONOption: Bool {
+      isCommand && arguments.first == "balancer" && arguments.suffix(2) == ["-o", "json"]
+        && response["exit"] == .integer(2)
+    }
     var description: String { fields.map(\.description).joined(separator: " ") }
   }
 

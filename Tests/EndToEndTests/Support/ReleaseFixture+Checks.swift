@@ -25,7 +25,7 @@ extension ReleaseFixture {
         try await cluster.client.status().canLose == 1 ? true : nil
       }
       var run = APIContractRunner(cluster: cluster, node: Int(try await cluster.leader()))
-      for step in contract.steps {
+      for step in contract.steps where !step.recordsRejectedJSONOption {
         let violations = try await run.violations(step)
         #expect(violations.isEmpty, "\(step)")
       }

@@ -61,7 +61,8 @@ struct RoundTripTests {
     try pair.apply(.command(Command(.auth(administrators)).encoded()[...]))
     let later: [CommandKind] =
       level < .newest
-      ? [.redefineService, .confirmService, .pinService, .resumeService, .quota] : []
+      ? [.redefineService, .confirmService, .pinService, .resumeService, .quota]
+        + [.rotatePassword, .renewToken] : []
     let available = CommandKind.allCases.filter { !later.contains($0) }
     var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
     // Only a store that was compacted at level 1 has this table; `fullTable` covers it.
