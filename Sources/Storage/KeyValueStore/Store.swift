@@ -25,6 +25,9 @@ public struct Store: Sendable {
   var detachedLeases: [UInt64] = []
   /// The maximum keys that one entry deletes with individual tombstones. Tests lower it.
   var tombstoneLimit = Limits.tombstoneLimit
+  /// An existential makes Swift pass the store by address. Otherwise it copies the whole struct
+  /// for every property that another module reads.
+  private let addressOnly: (any Sendable)? = nil
 
   /// Creates an empty store at revision 1, with no log entries applied.
   public init() { contents = StoreView() }
