@@ -134,14 +134,15 @@ enum AuthRoutes {
       .post, "/v1/users/{name}/certificate",
       #"returns a new client `certificate` and its `key`; `{"valid_for":"365d"}` is the default"#,
       for: .root
-    ) { request, _ throws(ClientError) in
+    ) { request, limits throws(ClientError) in
+      let timeout = try request.timeout(limits)
       let body = try AuthRequestBody(
         request.body, allowing: [.validFor], like: #"{"valid_for":"90d"}"#)
       let validity = try body.duration(.validFor) ?? Limits.certificateValidity.default
       guard Limits.certificateValidity.range.contains(validity) else {
         throw .badRequest("valid_for must be from 1s to 3650d")
       }
-      return .run { request.issueCertificate(for: .milliseconds(validity), on: $0) }
+      return .run { request.issueCertificate(for: .milliseconds(validity), timeout, on: $0) }
     },
   ]
 
@@ -198,13 +199,13 @@ extension Request {
     }
   }
 
-  fileprivate func issueCertificate(for validity: TimeSpan, on server: HTTPServer)
-    -> CAKeyTransferResponder
-  {
+  fileprivate func issueCertificate(
+    for validity: TimeSpan, _ timeout: TimeSpan?, on server: HTTPServer
+  ) -> CAKeyTransferResponder {
     let services = server.services
     return CAKeyTransferResponder(for: self, on: server) { security, finish in
       // Catch up first, or the certificate could be bound to a user that has been replaced.
-      services.synchronize { synchronized in
+      services.synchronize(timeout: timeout) { synchronized in
         do throws(ClientError) {
           _ = try synchronized.get()
           if let denial = self.denial(on: server) { throw denial }

@@ -64,10 +64,9 @@ extension KeyValueClient {
   public func issueCertificate(
     toUser name: String, validFor validity: Duration? = nil
   ) async throws(ClientError) -> UserCertificate {
-    var request = HTTPRequest(post: Self.path(user: name) + "/certificate") { json in
+    let request = HTTPRequest(post: Self.path(user: name) + "/certificate") { json in
       if let validity { json.member("valid_for", "\(validity.milliseconds)ms") }
     }
-    request.acceptsTimeoutParameter = false
     return try await read(request, JSONReplyParser.certificate).0
   }
 
