@@ -3,7 +3,7 @@
 Destructive operations still get generated requests, with these restrictions:
 
 - Removing, demoting, readdressing or replacing a member never names a running node.
-- Deleting a user, changing a password or revoking a role never names root.
+- Deleting a user, changing a password, or revoking a role or tokens never names root.
 - POST /v3 never names a method of etcd, whose messages the document does not describe.
 - A quota is set only on a prefix that no other request uses.
 - POST /v1/auth/disable is excluded in schemathesis.toml.
@@ -17,7 +17,7 @@ from typing import Any
 import schemathesis  # type: ignore[import-not-found]
 
 MEMBER_CHANGES = {"removeMember", "demoteMember", "setMemberAddress"}
-USER_CHANGES = {"deleteUser", "setPassword", "revokeRole"}
+USER_CHANGES = {"deleteUser", "setPassword", "revokeRole", "revokeUserTokens"}
 STREAMS = {"watch", "watchElection"}
 WAIT_MS = 100
 
@@ -36,6 +36,7 @@ SEMANTIC_ERRORS = [
     r"^address must be a unicast|^(peer|client) must be|a check of the node|cursor",
     r"expected IP:PORT|^(unit|backend_check|stop_timeout) must be|verify_interval must be at least",
     r"^resume is not a lease ID|^a quota needs|^prefix must end with|of a session prefix",
+    r"^valid_for must be from|^overlap is at most|^prefix or start is empty",
     # The cluster's state.
     r"^the cluster has a quorum|would give up leadership at once",
     r"^a grouped address or a unit can belong|is an address of node \d",

@@ -22,6 +22,7 @@ WITHOUT_SUCCESS = {"updateCA", "pinAddress", "forcePinAddress", "forceUnpinAddre
 class Caller:
     def __init__(self, document: dict[str, Any], url: str, ca: str, password: str) -> None:
         self._schema = schemathesis.openapi.from_dict(document)
+        self.password = password
         self._options = {"base_url": url, "verify": ca, "auth": ("root", password)}
         self._uncalled = {
             operation["operationId"]
@@ -150,6 +151,9 @@ def users(call: Caller) -> None:
     call("setPassword", "ann", body={"password": "example"})
     call("grantRole", "ann", body={"role": "web"})
     call("logIn", body={"user": "ann", "password": "example"})
+    call("issueCertificate", "ann", body={"valid_for": "1d"})
+    call("revokeUserTokens", "ann")
+    call("changeOwnPassword", body={"old_password": call.password, "password": call.password})
     for name in ("listUsers", "listRoles", "getAuth"):
         call(name)
     call("revokePermission", "web", body={"prefix": "web/"})
