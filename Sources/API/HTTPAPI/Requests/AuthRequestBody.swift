@@ -60,7 +60,9 @@ struct AuthRequestBody {
   func duration(_ field: Field) throws(ClientError) -> UInt64? {
     guard let text = values[field] else { return nil }
     let duration = DurationText(text)
-    guard duration.unit != nil, let length = duration.milliseconds(defaultUnit: .seconds) else {
+    guard let length = duration.milliseconds(defaultUnit: .seconds),
+      duration.unit != nil || length == 0
+    else {
       throw .badRequest("\(field.rawValue) must be a duration with a unit, such as 1h or 30d")
     }
     return length
