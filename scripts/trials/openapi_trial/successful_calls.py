@@ -153,7 +153,9 @@ def users(call: Caller) -> None:
     call("logIn", body={"user": "ann", "password": "example"})
     call("issueCertificate", "ann", body={"valid_for": "1d"})
     call("revokeUserTokens", "ann")
-    call("changeOwnPassword", body={"old_password": call.password, "password": call.password})
+    # With an overlap, the same password changes nothing, so root's later calls are not ended.
+    same = {"old_password": call.password, "password": call.password}
+    call("changeOwnPassword", body=same | {"overlap": "1h"})
     for name in ("listUsers", "listRoles", "getAuth"):
         call(name)
     call("revokePermission", "web", body={"prefix": "web/"})
