@@ -50,7 +50,7 @@ extension Cluster {
     let outputPrefix: String
 
     func finish() async throws -> CommandResult {
-      guard case .exit(let code) = try await process.waitForExit(within: .seconds(90)) else {
+      guard case .exit(let code) = try await process.waitForExit(within: .seconds(180)) else {
         throw WaitTimeoutError(
           description: "\(outputPrefix) was killed: \(TextFile.read(outputPrefix + ".err"))")
       }

@@ -49,6 +49,8 @@ package final class RestartTurn {
   /// Whether too many voters' disks are full to commit a write. It then times out at a leader that
   /// has room.
   private var areDisksFull = false
+  /// Why the latest request for the lock failed, if that is not expected to change.
+  private var lastingError: ClientError?
   /// Whether the restart proceeds without the cluster's restart lock.
   private var isWaived = false
   private var warned: Set<String> = []
@@ -186,12 +188,17 @@ package final class RestartTurn {
         return .busy("node \(other.number) has the turn")
       }
       guard case .granted = result, lease == nil else { return result }
+      // Each request would wait for its timeout, which is nearly as long as the node's slot is open.
+      if areDisksFull, let lastingError {
+        return try await attemptByClock(because: lastingError, insisting: insisting)
+      }
       let request = LockRequest(timeToLive: Limits.restartLockTTL)
       do throws(ClientError) {
         lease = try await client.campaign(Self.lock, value: "\(node.number)", request).lease
       } catch {
         let isLasting = Self.lastingRejections.contains(error.code) || areDisksFull
         guard isLasting, error.code != .locked else { throw error }
+        lastingError = error
         return try await attemptByClock(because: error, insisting: insisting)
       }
       // The previous holder may have stopped its node since the first check.
