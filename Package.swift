@@ -134,8 +134,8 @@ let deterministicTargets: [Target] = [
   library(
     "Sources/API/ClientServices", base + ["AddressDefinition", "ClientProtocol", "NetworkTypes"]),
   library("Sources/Addresses/AddressOwnership", base + ["NetworkTypes", "ClientProtocol"]),
-  library("Sources/Addresses/GuardProtocol", base + ["NetworkTypes"]),
-  library("Sources/Addresses/GuardCore", base + ["NetworkTypes", "GuardProtocol"]),
+  library("Sources/Addresses/GuardProtocol", base + ["AddressModel", "NetworkTypes"]),
+  library("Sources/Addresses/GuardCore", base + ["AddressModel", "NetworkTypes", "GuardProtocol"]),
   library("Sources/Addresses/UnitSupervision", base + ["NetworkTypes", "GuardProtocol"]),
   library(
     "Sources/Addresses/AddressHosting",
@@ -301,7 +301,12 @@ let harnessTargets: [Target] = [
   library("Jepsen-style/Sources/Properties", ["Histories"]),
   library("Jepsen-style/Sources/Faults", ["Determinism", "RaftTypes"]),
   library("Jepsen-style/Sources/SimulatedStorage", base + ["Faults", "WriteAheadLog"]),
-  library("Jepsen-style/Sources/SmallWorlds", ["Determinism", "RaftTypes", "RaftCore"]),
+  library(
+    "Jepsen-style/Sources/SmallWorlds",
+    base + [
+      "RaftCore", "AddressOwnership", "ClientProtocol", "GuardCore", "GuardProtocol",
+      "KeyValueStore", "NetworkTypes",
+    ]),
   library(
     "Jepsen-style/Sources/SimulatedHosts",
     base + [
@@ -369,7 +374,7 @@ let testTargets: [Target] = [
   tests(
     "Tests/ClientServicesTests",
     base + ["ClientProtocol", "ClientServices", "KeyValueStore", "NetworkTypes"]),
-  tests("Tests/GuardProtocolTests", base + ["NetworkTypes", "GuardProtocol"]),
+  tests("Tests/GuardProtocolTests", base + ["AddressModel", "NetworkTypes", "GuardProtocol"]),
   tests("Tests/ChildProcessesTests", ["ChildProcesses"]),
   tests("Tests/DurableFilesTests", ["DurableFiles"]),
   tests("Tests/ProcessSupportTests", ["ProcessSupport"]),
@@ -379,7 +384,8 @@ let testTargets: [Target] = [
       "Determinism", "NetworkTypes", "LinuxNetwork", "AddressGuard", "GuardCore", "SimulatedHosts",
       "ClusterHarness",
     ]),
-  tests("Tests/GuardCoreTests", base + ["NetworkTypes", "GuardProtocol", "GuardCore"]),
+  tests(
+    "Tests/GuardCoreTests", base + ["AddressModel", "NetworkTypes", "GuardProtocol", "GuardCore"]),
   tests("Tests/UnitSupervisionTests", base + ["NetworkTypes", "GuardProtocol", "UnitSupervision"]),
   tests(
     "Tests/AddressHostingTests",

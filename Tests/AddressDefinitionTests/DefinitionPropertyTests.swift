@@ -49,9 +49,25 @@ struct DefinitionPropertyTests {
     func missing<Record: DefinitionRecord>(_ record: Record) -> Int {
       Mirror(reflecting: record).children.count - Record.fields.count { record[$0.key] != nil }
     }
-    // `unknownMembers` and `balancers` have no row.
-    #expect(missing(definition) == 2 && missing(balancer) == 1)
+    // `unknownMembers` and `balancers` have no row, and `quorum` excludes some other fields.
+    #expect(missing(definition) == 3 && missing(balancer) == 1)
     #expect(Array(try definition.canonical().json().utf8) == Self.complete)
+  }
+
+  @Test(
+    "an optional quorum survives, unless two holders would do harm",
+    arguments: [
+      ("name", "web", true), ("policy", "pool", true), ("unit", "u", false),
+      ("policy", "leader", false), ("policy", "follow", false), ("verify_interval", "7s", false),
+    ])
+  func optionalQuorum(key: String, value: String, isValid: Bool) throws {
+    var definition = ServiceAddressDefinition("10.0.0.1", check: "process:p", hook: "h")
+    try definition.set(key, text: value)
+    _ = try definition.stored()
+    definition.quorum = .optional
+    let service = try? definition.stored()
+    #expect((service?.options.isQuorumOptional == true) == isValid)
+    if let service { try checkRoundTrips(service) }
   }
 
   @Test("any valid subset of the fields survives")

@@ -79,7 +79,10 @@ struct KeepalivedTests {
     ])
   func layout(text: String) throws {
     let translation = try translate(text, ["g": "virtual_ipaddress {\n10.0.0.1\n}"])
-    #expect(translation.yamlLines == ["addresses:", "  - address: 10.0.0.1", "    name: web"])
+    #expect(
+      translation.yamlLines == [
+        "addresses:", "  - address: 10.0.0.1", "    name: web", "    quorum: optional",
+      ])
     #expect(translation.notes.isEmpty)
   }
 

@@ -175,7 +175,7 @@ extension APIScenario {
     }
     #expect(try await rootHTTP.call("POST", "/v1/addresses/\(address)/unpin").done.isTrue)
     // These cannot succeed here: a pin needs a holder, and a forced one a node without a quorum.
-    for action in ["pin", "force-pin", "force-unpin"] {
+    for action in ["pin", "force-pin", "force-unpin", "take", "release"] {
       let path = "/v1/addresses/\(address)/\(action)"
       try await expectRejection(v1: action == "pin" ? "compare_failed" : "bad_request") {
         try await rootHTTP.call("POST", path)

@@ -48,6 +48,7 @@ final class FakeHostNetwork: HostNetwork {
   var overrides: [FlowOverride] = []
   var omitted = 0
   var restored: [FlowOverride] = []
+  var heartbeats: [SegmentHeartbeat] = []
   var actions: [Action] = []
   var calls: [Call: Int] = [:]
 
@@ -95,6 +96,11 @@ final class FakeHostNetwork: HostNetwork {
   func flushFences() { (isIntact, fences) = (false, [:]) }
 
   func now() -> Instant { clock }
+  func wallClock() -> UInt64 { clock.nanoseconds / 1000 }
+
+  func broadcast(heartbeat: [UInt8], on link: Link) {
+    if let decoded = try? SegmentHeartbeat(decoding: heartbeat[...]) { heartbeats.append(decoded) }
+  }
 
   func observe() throws(HostNetworkError) -> HostObservation {
     try count(.observe)

@@ -1,3 +1,4 @@
+import AddressModel
 import BinaryCodec
 import Determinism
 import GuardProtocol
@@ -85,9 +86,19 @@ struct RandomMessageGenerator {
       unit: random.chance(1, in: 2) ? .init("db.service", stopSeconds: 9) : nil)
   }
 
+  private mutating func candidacy() -> Candidacy {
+    var candidacy = Candidacy(interval: .milliseconds(20 + random.below(1000)))
+    (candidacy.fitness, candidacy.rank, candidacy.token) = (.doubtful, 7, random.next())
+    (candidacy.isLeaving, candidacy.orderedHolder) = (random.chance(1, in: 2), NodeID(2))
+    return candidacy
+  }
+
   mutating func request() -> GuardRequest {
-    switch random.below(18) {
+    switch random.below(21) {
     case 16: .checkPath
+    case 18: .stand(candidacy())
+    case 19: .withdraw(term(), until: instant())
+    case 20: .vouch(SortedMap([(address(), NodeID(random.next()))]), at: instant())
     case 0: .hello(hello())
     case 1: .probe
     case 2: .claim(term(), until: instant())
@@ -109,7 +120,8 @@ struct RandomMessageGenerator {
   }
 
   mutating func reply() throws -> GuardReply {
-    switch random.below(19) {
+    switch random.below(20) {
+    case 19: .election(random.chance(1, in: 2) ? .init() : nil, hello())
     case 18:
       .path(
         PathObservation(

@@ -4,6 +4,7 @@ addresses:
     interface: eth0
     group:
       - 192.0.2.10
+    quorum: optional
     balancers:
       - port: 443
         backends:
@@ -20,6 +21,7 @@ addresses:
   - address: "2001:db8::53"
     name: dns6
     interface: eth0
+    quorum: optional
     balancers:
       - port: 53
         protocol: udp

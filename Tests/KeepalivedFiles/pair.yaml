@@ -14,6 +14,7 @@ addresses:
       - 192.0.2.81
       - "2001:db8::80"
       - 198.51.100.1
+    quorum: optional
 # pair.conf:3: not needed: router_id: it configures only VRRP or keepalived itself
 # pair.conf:4: changed: script_user: programs run as kvnode's user, without privileges
 # pair.conf:5: not needed: enable_script_security: it configures only VRRP or keepalived itself

@@ -91,6 +91,58 @@ struct ServiceAddressTableTests {
     #expect(try hold().pin == nil && hold().isRevoked)
   }
 
+  @Test("a roster outlasts the option and the removal, until every host has left it")
+  mutating func roster() throws {
+    var optional = try service(1, group: [2])
+    optional.options.isQuorumOptional = true
+    let (address, hosts) = (optional.address, [NodeID(1), NodeID(2)])
+    func apply(_ operation: ServiceAddressOperation) -> CommandResult.Outcome {
+      store.apply(.service(operation)).outcome
+    }
+    func entry() throws -> ServiceAddressEntry { try #require(store.services.entries[address]) }
+    _ = apply(.define(optional))
+    _ = apply(.segment(address, .roster(over: .zero, hosts: hosts, retiring: [])))
+    let listed = store.appliedIndex
+    var next = ServiceAddressOperation.Assignment(
+      node: NodeID(2), runID: 1, releaseDelay: .zero, reason: .segment)
+    next.pinToken = 1 << 52
+    _ = apply(.segment(address, .place(over: nil, next)))
+    #expect(try entry().hold?.token == 1 << 52)
+    #expect(store.services.nextToken(at: .zero, time: .zero) == 1 << 52 + 1)
+    for _ in 0..<2 { _ = apply(.segment(address, .overlap(NodeID(1), 1000...5000))) }
+    #expect(try entry().past.map(\.reason) == [.overlap])
+    #expect(try ServiceAddressEntry(decoding: entry().encoded()[...]) == entry())
+    let forbidden: [ServiceAddressOperation] = try [
+      .pin(address, .pin), .redefine(service(1), ifVersion: nil),
+      .redefine(service(1, group: [2], unit: "a"), ifVersion: nil),
+    ]
+    for operation in forbidden { #expect(apply(operation) == .refused(.serviceNeedsNoQuorum)) }
+    // Proposals from before the option was turned off must not take effect after it.
+    #expect(apply(.define(try service(1, group: [2]))) == .serviceChanged)
+    let before = try entry()
+    _ = apply(.segment(address, .place(over: before.hold?.number, next)))
+    _ = apply(.segment(address, .roster(over: listed, hosts: [NodeID(3)], retiring: hosts)))
+    _ = apply(.pin(address, .hostIsOff(NodeID(1))))
+    #expect(try entry() == before)
+    _ = apply(.segment(address, .roster(over: listed, hosts: [], retiring: hosts)))
+    _ = apply(.segment(address, .roster(over: listed, hosts: [], retiring: [])))
+    _ = apply(.remove(address))
+    _ = apply(.pass(address, over: before.hold?.number, next: nil))
+    for node in hosts {
+      #expect(try entry().isLeaving)
+      _ = apply(.pin(address, .hostIsOff(node)))
+    }
+    #expect(store.services.entries.isEmpty)
+  }
+
+  @Test("an optional quorum needs level 7")
+  func optionalQuorumLevel() throws {
+    var (older, optional) = (Store(), try service(1))
+    older.raise(to: FeatureLevel(6))
+    optional.options.isQuorumOptional = true
+    #expect(older.apply(.service(.define(optional))).outcome == .refused(.malformed))
+  }
+
   @Test("a removal of an outdated version leaves the address")
   mutating func conditionalRemoval() throws {
     let (first, second) = try (service(1), service(1, group: [2]))

@@ -174,6 +174,17 @@ tests:
           - {labels: '{alertname="QuoinServicePinned", address="10.0.0.1"}', value: 1}
           - {labels: '{alertname="QuoinServicePinRejected", instance="n3"}', value: 1}
 
+  - name: a second holder alerts
+    interval: 15s
+    input_series:
+      - {series: 'quoin_service_address_overlaps_total{job="quoin", instance="n1", address="10.0.0.1"}', values: 2x40}
+      - {series: 'quoin_service_address_overlaps_total{job="quoin", instance="n2", address="10.0.0.1"}', values: 0x20 1x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", alertname=~"QuoinService.*"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="QuoinServiceHadTwoHolders", instance="n2"}', value: 1}
+
   - name: a backend that is down alerts unless it is drained
     interval: 15s
     input_series:

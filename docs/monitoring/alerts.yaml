@@ -218,6 +218,13 @@ groups:
           summary: "{{ $labels.instance }} had a pin that the cluster rejected."
           action: "Two hosts may have served the address that kvctl status names. Check the service's data."
 
+      - alert: QuoinServiceHadTwoHolders
+        expr: increase(quoin_service_address_overlaps_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} held {{ $labels.address }} beside another host."
+          action: "Check the hosts' network segment. kvctl address history shows the time."
+
       - alert: QuoinBackendDown
         # A drained backend may be down for maintenance.
         expr: >-

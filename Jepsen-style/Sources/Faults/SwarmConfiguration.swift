@@ -125,6 +125,8 @@ package struct SwarmConfiguration: Hashable, Sendable {
   package var examinesHosts = false
   /// Whether the operator pins service addresses.
   package var pinsAddresses = false
+  /// Whether there are also addresses that need no quorum.
+  package var electsHolders = false
   /// For the IPv4 and the IPv6 address that have load balancers.
   package var balancers = [BalancerVariant(), BalancerVariant()]
 
@@ -199,6 +201,7 @@ package struct SwarmConfiguration: Hashable, Sendable {
     makesBackups = profile == .backups
     balancers = balancers.map { _ in BalancerVariant(&separateRandom) }
     pinsAddresses = services > 0 && separateRandom.chance(1, in: 3)
+    electsHolders = profile == .hosts && levels == .newest && !separateRandom.chance(1, in: 2)
   }
 
   private mutating func drawHostFaults(_ profile: FaultProfile, _ random: inout SeededRandom) {

@@ -21,6 +21,8 @@ enum Limits {
   /// Enough long-lived connections that a change of backends affects some, even with affinity.
   static let clientHosts: Range<UInt8> = 231..<239
   static let clientPorts: Range<UInt16> = 40_000..<40_003
+  /// How long two hosts that hear each other may hold an address that needs no quorum.
+  static let electionOverlap = TimeSpan.seconds(1)
   /// How long status may be wrong.
   static let statusLag = TimeSpan.seconds(5)
   /// Interference must often outlast `statusLag`, or no wrong status would be noticed.

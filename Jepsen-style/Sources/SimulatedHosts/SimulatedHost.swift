@@ -5,6 +5,7 @@ internal import Determinism
 internal import GuardCore
 package import GuardProtocol
 package import NetworkTypes
+internal import RaftTypes
 internal import UnitSupervision
 
 /// One machine, which runs the production logic of address hosting, vipguard and unit supervision
@@ -33,6 +34,7 @@ package final class SimulatedHost {
   private var services: HostingDriver<ServiceAddressHost>?
   private var processID: Int32 = 0
   private var wasBlocking = false
+  private var node: NodeID?
 
   package init(
     index: Int, hasNFTables: Bool, for definitions: [ServiceAddress], on segment: SimulatedSegment,
@@ -79,7 +81,7 @@ package final class SimulatedHost {
   package func startNode(vip hello: GuardHello, services settings: ServiceAddressHost.Settings) {
     killNode()
     vipguard.boot()
-    processID += 1
+    (processID, node) = (processID + 1, hello.node)
     vip = HostingDriver(VIPHost(hello, seed: context.random.next(), at: context.now), on: self)
     vip?.onStep = { [unowned self] in
       let isBlocking = vip?.reconciler.isReleasing == true || vip?.reconciler.hasStarted == false
@@ -155,6 +157,9 @@ package final class SimulatedHost {
     if case .service(let address, .claimed(let assignment)) = report {
       serviceClaims += 1
       programs.noteClaim(of: address, as: assignment)
+    }
+    if case .service(let address, .election(let view?)) = report, view.holder == node {
+      programs.noteClaim(of: address, as: view.token)
     }
     delegate?.host(index, reports: report)
   }

@@ -7,11 +7,14 @@ extension ClusterStatus {
   /// Checks a service address against the cluster's level and its own addresses.
   package func validate(_ service: ServiceAddress) throws(DefinitionError) {
     guard level >= .extendedChecks || !service.needsLevel7 else {
+      let (key, subject) =
+        service.options.isQuorumOptional
+        ? ("quorum", "optional needs")
+        : ("check", "several checks, a program's arguments and process checks need")
       throw DefinitionError(
-        "check",
-        "several checks, a program's arguments and process checks need feature "
-          + "\(FeatureLevel.extendedChecks), but the cluster is at \(level): upgrade every node, "
-          + "then run kvctl cluster upgrade")
+        key,
+        "\(subject) feature \(FeatureLevel.extendedChecks), but the cluster is at \(level): "
+          + "upgrade every node, then run kvctl cluster upgrade")
     }
     var used = nodes.flatMap { node in
       addresses(of: node).map { ($0, "an address of node \(node.id.number)") }

@@ -29,6 +29,7 @@ extension FieldValue where Self: RawRepresentable<String> & CaseIterable {
 extension ServiceAddress.Policy: FieldValue {}
 extension ServiceAddressDefinition.HookFailure: FieldValue {}
 extension ServiceAddressDefinition.Probe: FieldValue {}
+extension ServiceAddressDefinition.Quorum: FieldValue {}
 extension ServiceAddressDefinition.Balancer.DownAction: FieldValue {}
 extension ServiceAddressDefinition.Balancer.Transport: FieldValue {}
 extension ServiceAddressDefinition.Balancer.Mode: FieldValue {}

@@ -26,6 +26,7 @@ extension ServiceAddressDefinition {
     group = options.group.map(\.description)
     source = options.source?.description
     probe = options.isProbed ? .on : .off
+    quorum = options.isQuorumOptional ? .optional : .required
     balancers = options.balancers.map(Balancer.init)
     removeDefaults(where: \.hidesDefault)
   }
@@ -83,6 +84,7 @@ extension ServiceAddressDefinition {
     try storeUnit(in: &service)
     try storeAddresses(in: &service)
     service.options.isProbed = probe != .off
+    if quorum == .optional { try storeOptionalQuorum(in: &service) }
     try require(
       balancers.count <= PortForwardingRule.maxPerAddress, "balancers", Self.balancerLimitRule)
     for (index, balancer) in balancers.enumerated() {
@@ -172,6 +174,22 @@ extension ServiceAddressDefinition {
       range.contains(seconds) && fraction == 0, "stop_timeout",
       "must be whole seconds from \(range.lowerBound)s to \(range.upperBound)s")
     service.options.unit = ManagedSystemdUnit(name, stopSeconds: UInt8(seconds))
+  }
+
+  private func storeOptionalQuorum(in service: inout ServiceAddress) throws(ValidationError) {
+    try require(
+      unit == nil, "quorum",
+      "cannot be optional with a unit, which could then run on two hosts: run the service on "
+        + "every host, and give the address a check")
+    try require(
+      service.isStateless, "quorum",
+      "cannot be optional with the policy \(service.policy.rawValue), which stands for one "
+        + "particular host: without a quorum, two hosts could each take that role")
+    try require(
+      verifyInterval == nil, "quorum",
+      "cannot be optional with verify_interval: if a hook moves the address, silence on the "
+        + "network segment does not show that its holder has failed")
+    service.options.isQuorumOptional = true
   }
 
   private func storeAddresses(in service: inout ServiceAddress) throws(ValidationError) {

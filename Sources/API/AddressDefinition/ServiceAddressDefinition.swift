@@ -11,6 +11,9 @@ public struct ServiceAddressDefinition: Hashable, Sendable {
     case on, off
   }
 
+  /// Whether the address is given up without a quorum, or may then have two holders.
+  public enum Quorum: String, CaseIterable, Hashable, Sendable { case required, optional }
+
   /// An IPv4 or IPv6 address.
   public var address: String
   /// The service, which several addresses may share. Default: the address.
@@ -58,6 +61,8 @@ public struct ServiceAddressDefinition: Hashable, Sendable {
   public var source: String?
   /// Default: `on`.
   public var probe: Probe?
+  /// Default: `required`.
+  public var quorum: Quorum?
   /// At most 16, each with its own port and protocol.
   public var balancers: [Balancer] = []
   package var unknownMembers: [String] = []
@@ -120,6 +125,10 @@ extension ServiceAddressDefinition: DefinitionRecord {
       .schema("IPAddress"),
     .init("probe", \.probe, "Whether other members test the address as a client would.")
       .defaults(to: Probe.on).hidingDefault(),
+    .init(
+      "quorum", \.quorum,
+      "If optional, it fails over without a quorum, but a partition can cause two holders."
+    ).defaults(to: Quorum.required).hidingDefault(),
   ]
 
   static let defaultStopTimeout = Duration.seconds(3)

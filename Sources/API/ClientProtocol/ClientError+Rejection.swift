@@ -47,6 +47,7 @@ extension ClientError {
       case .serviceConflict: (.badRequest, Self.serviceConflict)
       case .servicePinned(let node): (.badRequest, Self.servicePinned(to: node))
       case .serviceUnsettled: (.compareFailed, Self.serviceUnsettled)
+      case .serviceNeedsNoQuorum: (.badRequest, Self.serviceNeedsNoQuorum)
       case .addressChangedOrReleasing: (.compareFailed, Self.addressChangedOrReleasing)
       case .tooManyServices(let limit):
         (
@@ -87,7 +88,7 @@ extension ClientError {
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations, .serviceNotFound,
       .tooManyServices, .serviceConflict, .addressChangedOrReleasing, .notSignedIn, .signInAgain,
       .forbidden,
-      .auth, .servicePinned, .serviceUnsettled,
+      .auth, .servicePinned, .serviceUnsettled, .serviceNeedsNoQuorum,
       .comparesTooMuch, .quotaExceeded, .tooManyQuotas:
       .notApplied
     }
@@ -123,6 +124,11 @@ extension ClientError {
     "the service address has no holder, or is moving or changing; pin it once `kvctl address ls` "
     + "shows it serving"
 
+  private static let serviceNeedsNoQuorum =
+    "hosts may take the service address without a quorum, so it cannot be pinned, lose an address "
+    + "of its group, or gain a unit or the policy follow or leader; first set its quorum to "
+    + "required, and let every host confirm that (see `kvctl address ls`)"
+
   private static func servicePinned(to node: UInt64) -> String {
     "the service address is pinned to node \(node); run `kvctl address unpin` first, with "
       + "`--host-is-off \(node)` if that node's host is off"
@@ -138,6 +144,7 @@ extension StoreRejection {
       .responseForgotten, .responseTooLong, .leaseNotFound, .malformed, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .serviceNotFound, .tooManyServices,
       .serviceConflict, .addressChangedOrReleasing, .servicePinned, .serviceUnsettled,
+      .serviceNeedsNoQuorum,
       .notSignedIn, .signInAgain, .forbidden, .auth, .comparesTooMuch, .quotaExceeded,
       .tooManyQuotas:
       false

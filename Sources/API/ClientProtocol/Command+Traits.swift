@@ -55,6 +55,8 @@ extension Command.Operation {
       FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change addresses")
     case .service(.pin(_, .adopt(_, let next, _))) where next.pinToken != nil:
       FeatureAndAuditTraits(level: .timeBasedFencingTokens, auditAction: "change addresses")
+    case .service(let operation) where operation.concernsElection:
+      FeatureAndAuditTraits(level: FeatureLevel(7), auditAction: "change addresses")
     case .service(.resume):
       FeatureAndAuditTraits(level: FeatureLevel(6), auditAction: "change addresses")
     case .service(let operation) where operation.needsLevel5:

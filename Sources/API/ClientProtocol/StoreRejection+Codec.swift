@@ -33,6 +33,7 @@ extension StoreRejection {
     static let addressChangedOrReleasing: UInt8 = 35
     static let servicePinned: UInt8 = 36
     static let serviceUnsettled: UInt8 = 37
+    static let serviceNeedsNoQuorum: UInt8 = 38
   }
 
   // Every rejection is encoded as a code and one number, which is 0 if unused. Only `quotaExceeded`
@@ -67,6 +68,7 @@ extension StoreRejection {
     case .serviceNotFound: (WireTag.serviceNotFound, 0)
     case .servicePinned(let node): (WireTag.servicePinned, node)
     case .serviceUnsettled: (WireTag.serviceUnsettled, 0)
+    case .serviceNeedsNoQuorum: (WireTag.serviceNeedsNoQuorum, 0)
     case .addressChangedOrReleasing: (WireTag.addressChangedOrReleasing, 0)
     case .serviceConflict: (WireTag.serviceConflict, 0)
     case .tooManyServices(let limit): (WireTag.tooManyServices, limit)
@@ -119,6 +121,7 @@ extension StoreRejection {
     case WireTag.serviceNotFound: self = .serviceNotFound
     case WireTag.servicePinned: self = .servicePinned(node: number)
     case WireTag.serviceUnsettled: self = .serviceUnsettled
+    case WireTag.serviceNeedsNoQuorum: self = .serviceNeedsNoQuorum
     case WireTag.addressChangedOrReleasing: self = .addressChangedOrReleasing
     case WireTag.serviceConflict: self = .serviceConflict
     case WireTag.tooManyServices: self = .tooManyServices(limit: number)

@@ -54,6 +54,8 @@ public enum StoreRejection: Error, Hashable, Sendable {
   case servicePinned(node: UInt64)
   /// The service address cannot be pinned, because it has no holder or is moving or changing.
   case serviceUnsettled
+  /// Hosts may take the service address without a quorum, which rules out the change.
+  case serviceNeedsNoQuorum
   /// The write would exceed this quota. Of its limits, only the exceeded one is set.
   indirect case quotaExceeded(Quota)
   /// The limit on the number of quotas is reached.

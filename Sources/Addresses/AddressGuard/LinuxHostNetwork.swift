@@ -93,10 +93,14 @@ package final class LinuxHostNetwork: HostNetwork {
     for probe in frames?.probes ?? [] where !ownHardware.contains(probe.by) {
       events.append(.probed(probe.address))
     }
+    for (payload, link) in (try? segments.receiveHeartbeats()) ?? [] {
+      events.append(.heartbeat(payload, link: link))
+    }
     return events
   }
 
   package func now() -> Instant { BootClock.now() }
+  package func wallClock() -> UInt64 { BootClock.wallTime / 1000 }
 
   // MARK: Observing
 
@@ -302,6 +306,12 @@ package final class LinuxHostNetwork: HostNetwork {
     do {
       try segments.solicit(
         address, at: destination, from: source, hardware(of: link), on: link.index)
+    } catch { throw HostNetworkError(error) }
+  }
+
+  package func broadcast(heartbeat: [UInt8], on link: Link) throws(HostNetworkError) {
+    do {
+      try segments.broadcast(heartbeat: heartbeat, from: hardware(of: link), on: link.index)
     } catch { throw HostNetworkError(error) }
   }
 

@@ -1,3 +1,4 @@
+internal import ClientProtocol
 internal import Determinism
 internal import GuardProtocol
 internal import NetworkTypes
@@ -42,6 +43,7 @@ struct GuardClient: Sendable {
   private(set) var lastConflict: (address: IPAddress, host: HardwareAddress, at: Instant)?
 
   private(set) var pin = PinEvidence()
+  private(set) var election = ElectionEvidence()
 
   private let endpoint: GuardEndpoint
   private var id: UInt32?
@@ -109,7 +111,7 @@ struct GuardClient: Sendable {
   }
 
   private var replyDeadline: Instant {
-    guard let unansweredSince else { return pin.replyDeadline }
+    guard let unansweredSince else { return min(pin.replyDeadline, election.replyDeadline) }
     let wait = isStoppingUnit ? HostCondition.validity : Limits.minReplyTime
     return max(confirmedUntil, unansweredSince + wait)
   }
@@ -144,6 +146,7 @@ struct GuardClient: Sendable {
     }
     defer { phase = .free }
     pin.recordClose()
+    election = ElectionEvidence()
     (statuses, conditions, unansweredSince) = (nil, [], nil)
     (pendingUpdate, updateRejection, unansweredDrains) = (nil, nil, 0)
     (failure, failureExpiry) = (reason, .distantFuture)
@@ -219,6 +222,20 @@ struct GuardClient: Sendable {
     send(.unpin(term, until: until), &context)
   }
 
+  /// Leaves claims, renewals and releases to vipguard, or changes the terms for that.
+  mutating func stand(_ candidacy: Candidacy, _ context: inout HostingContext) {
+    guard isReady, election.withdrawal == nil, candidacy != election.sent else { return }
+    (election.sent, leaseEnd, unansweredSince) = (candidacy, nil, nil)
+    send(.stand(candidacy), &context)
+  }
+
+  /// Ends the candidacy. If the addresses are held, they get this lease.
+  mutating func withdraw(to term: Term, until: Instant, _ context: inout HostingContext) {
+    guard election.view != nil, election.withdrawal == nil else { return }
+    election.withdrawal = (term, until)
+    send(.withdraw(term, until: until), &context)
+  }
+
   /// Releases what is claimed or held. `phase` becomes `free` on confirmation.
   mutating func release(_ context: inout HostingContext) {
     // Wait for a supervisor's reply to a pin request, because accepting the pin starts the unit.
@@ -242,7 +259,8 @@ struct GuardClient: Sendable {
     switch event {
     case .reply(_, let reply):
       (failure, failureExpiry) = (nil, .distantFuture)
-      hasExtendedWait = false
+      (hasExtendedWait, election.repliedAt) = (false, context.now)
+      if election.view != nil { unansweredSince = nil }
       if isStoppingUnit { unansweredSince = context.now }
       return receive(reply, &context)
     case .closed(_, let reason): return close(because: reason, &context)
@@ -262,6 +280,7 @@ struct GuardClient: Sendable {
       backoff.useMaxDelay()
       return close(because: reason, &context)
     case .pinned(let record, let rejection): return receivePin(record, rejection, &context)
+    case .election(let view, let hello): receiveElection(view, hello, &context)
     case .condition(let condition):
       if !pin.isKnown { _ = receivePin(nil, nil, &context) }
       conditions.removeAll { $0.kind == condition.kind }
@@ -295,6 +314,22 @@ struct GuardClient: Sendable {
       break
     }
     return nil
+  }
+
+  private mutating func receiveElection(
+    _ view: SegmentView?, _ hello: GuardHello, _ context: inout HostingContext
+  ) {
+    if !pin.isKnown { _ = receivePin(nil, nil, &context) }
+    if !isReady { (handshake, statuses) = (.serve(hello), []) }
+    backoff.reset()
+    election.view = view
+    guard view == nil, let lease = election.withdrawal.take() else {
+      phase = view.flatMap { $0.holder == hello.node ? .holding(Term($0.token)) : nil } ?? .free
+      return
+    }
+    election.sent = nil
+    guard lease.term != .zero else { return confirmEnd() }
+    (phase, leaseEnd, confirmedUntil) = (.holding(lease.term), lease.until, lease.until)
   }
 
   private mutating func receivePin(

@@ -29,6 +29,8 @@ enum Limits {
   static let pinTimeout = TimeSpan.seconds(15)
   /// How soon a rejected pin or unpin is sent again.
   static let pinRetry = TimeSpan.milliseconds(250)
+  /// How soon the record of a candidacy is written or removed again after a failure.
+  static let markerRetry = TimeSpan.seconds(10)
   /// How long a restarted kvnode waits for its first checks before it changes a pin's backends.
   static let inheritedBackendsTimeout = TimeSpan.seconds(60)
   /// How long a host stays ineligible after a rejected claim, so that the leader tries another.

@@ -17,6 +17,7 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
     /// How long the kernel keeps an address without a renewal. It outlasts the sublease, so that
     /// the fence is what ends a hold.
     let lifetimeSeconds: UInt8
+    let heartbeatInterval: TimeSpan
     package var firstHookRetry = TimeSpan.seconds(5)
 
     package init(
@@ -25,6 +26,8 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
     ) {
       (self.cluster, self.node, self.networks, self.port) = (cluster, node, networks, port)
       lifetimeSeconds = GuardHello.lifetime(outlasting: times.sublease)
+      let allowed = GuardProtocol.Limits.heartbeatInterval
+      heartbeatInterval = min(max(times.heartbeatInterval, allowed.lowerBound), allowed.upperBound)
     }
 
     func hello(_ addresses: [GuardHello.InterfaceAddress], lifetimeSeconds: UInt8) -> GuardHello {
@@ -40,6 +43,8 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   private var addresses = SortedMap<IPAddress, HostedAddress>()
   private var context: HostingContext
   private var isStopping = false
+  /// When to show vipguard again that the checks of its candidacies are running.
+  private var keepAliveAt = Instant.distantFuture
   /// When to call `tick`. May be earlier than needed, because only `tick` recomputes it in full.
   package private(set) var nextDeadline = Instant.distantFuture
 
@@ -59,6 +64,9 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
       addresses[address] = HostedAddress(
         address, settings, unreleased: hooks.first { IPAddress($0.address) == address },
         marker: pinned[address])
+      if let entry = pinned[address]?.entry(of: settings.node) {
+        context.report(.service(address, .recorded(entry)))
+      }
       step(address, at: now) { _, _ in }
     }
   }
@@ -79,16 +87,36 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
   package mutating func perform(
     _ action: AddressLeaseAction, on address: IPAddress, at now: Instant
   ) {
+    if case .election(.vouch(let holders, let time)) = action {
+      return vouch(for: holders, at: time, now: now)
+    }
     if addresses[address] == nil {
       switch action {
       case .claim(let number, _): context.report(.service(address, .refused(number)))
       case .pin, .forcePin:
         context.report(
           .service(address, .pinFinished(failure: "this node does not serve \(address)")))
-      case .renew, .release, .unpin, .probe: break
+      case .renew, .release, .unpin, .probe, .election: break
       }
     }
     step(address, at: now) { $0.perform(action, &$1) }
+  }
+
+  private mutating func vouch(
+    for holders: SortedMap<IPAddress, NodeID>, at time: Instant, now: Instant
+  ) {
+    keepAliveAt = .distantFuture
+    for address in addresses.keys {
+      let isSent = addresses.update(address) { hosted in
+        guard hosted.guarded?.channel.election.view != nil else { return false }
+        hosted.guarded?.channel.send(.vouch(holders, at: time), &context)
+        return true
+      }
+      if isSent == true {
+        keepAliveAt = now + HostCondition.reportInterval
+        return
+      }
+    }
   }
 
   /// Takes in an update from the node that holds the address.
@@ -116,7 +144,8 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
 
   package mutating func tick(at now: Instant) {
     var due: [IPAddress] = []
-    var next = Instant.distantFuture
+    if now >= keepAliveAt { vouch(for: SortedMap(), at: now, now: now) }
+    var next = keepAliveAt
     addresses.updateAll { address, hosted in
       if hosted.nextDeadline <= now {
         due.append(address)
@@ -140,7 +169,10 @@ package struct ServiceAddressHost: HostReconciler, Sendable {
       change(&hosted, &context)
       if isRoutine { return false }
       hosted.reconcile(&context)
-      nextDeadline = min(nextDeadline, hosted.nextDeadline)
+      if hosted.election.isActive {
+        keepAliveAt = min(keepAliveAt, now + HostCondition.reportInterval)
+      }
+      nextDeadline = min(nextDeadline, hosted.nextDeadline, keepAliveAt)
       return hosted.isFinished(at: now)
     }
     if isFinished == true { addresses[address] = nil }

@@ -28,7 +28,9 @@ extension ServiceAddress: BinaryCoded {
 
   package var needsLevel4: Bool { options != ServiceAddressOptions() }
 
-  package var needsLevel7: Bool {
+  package var needsLevel7: Bool { options.isQuorumOptional || hasExtendedChecks }
+
+  private var hasExtendedChecks: Bool {
     switch check?.probe {
     case .process?: true
     case .program(_, let arguments)? where !arguments.isEmpty: true
@@ -223,7 +225,8 @@ extension ServiceAddressEntry: BinaryCoded {
     service.write(to: &writer)
     writer.write(optional: hold) { $1.write(to: &$0) }
     writer.write(optional: requestedHolder) { $0.write($1.number) }
-    writer.write(isLeaving)
+    writer.write(UInt8((isLeaving ? 1 : 0) | (roster == nil ? 0 : 2)))
+    roster?.write(to: &writer)
     writer.write(UInt32(past.count))
     for assignment in past {
       writer.write(assignment.node.number)
@@ -237,7 +240,9 @@ extension ServiceAddressEntry: BinaryCoded {
     let service = try ServiceAddress(from: &reader)
     let assignment = try reader.readBool() ? try AddressAssignment(from: &reader) : nil
     let requestedNode = try reader.readBool() ? NodeID(try reader.readUInt64()) : nil
-    let isLeaving = try reader.readBool()
+    let flags = try reader.readUInt8()
+    guard flags <= 3 else { throw .unknown("flag", value: UInt64(flags)) }
+    let roster = flags & 2 != 0 ? try SegmentRoster(from: &reader) : nil
     var past: [PastAddressAssignment] = []
     for _ in 0..<(try reader.readCount(limit: Limits.pastAssignments)) {
       let node = NodeID(try reader.readUInt64())
@@ -251,7 +256,7 @@ extension ServiceAddressEntry: BinaryCoded {
     self.init(service, past: past)
     self.hold = assignment
     self.requestedHolder = requestedNode
-    self.isLeaving = isLeaving
+    (self.isLeaving, self.roster) = (flags & 1 != 0, roster)
   }
 }
 

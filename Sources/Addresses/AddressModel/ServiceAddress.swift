@@ -68,6 +68,9 @@ public struct ServiceAddress: Hashable, Sendable {
       && (sharesUnit || other.addresses.contains(where: addresses.contains))
   }
 
+  /// Whether two holders would do no harm: no unit or role makes one host special.
+  package var isStateless: Bool { options.unit == nil && [.spread, .pool].contains(policy) }
+
   /// Whether `nodes` lets the node hold the address.
   package func allows(_ node: NodeID) -> Bool { nodes.isEmpty || nodes.contains(node) }
 
@@ -140,6 +143,8 @@ package struct AddressAssignment: Hashable, Sendable {
   /// `number` is the token.
   package var token: UInt64?
 
+  package var fencingToken: UInt64 { token ?? number }
+
   package init(
     number: UInt64, node: NodeID, runID incarnation: UInt64, releaseDelay: TimeSpan, since: LogTime,
     reason: AssignmentReason
@@ -165,6 +170,12 @@ public enum AssignmentReason: String, CaseIterable, Hashable, Sendable {
   case requested = "asked"
   /// The address's placement policy prefers the new holder.
   case policy
+  /// The hosts elected the holder on the address's network segment.
+  case segment
+  /// The node held the address while it had no quorum.
+  case noQuorum = "no-quorum"
+  /// The node held the address at the same time as another one. Only in the history.
+  case overlap = "second-holder"
 
   var code: UInt8 {
     switch self {
@@ -173,6 +184,9 @@ public enum AssignmentReason: String, CaseIterable, Hashable, Sendable {
     case .unhealthy: 3
     case .requested: 4
     case .policy: 5
+    case .segment: 6
+    case .noQuorum: 7
+    case .overlap: 8
     }
   }
 }
@@ -196,6 +210,8 @@ package struct ServiceAddressEntry: Hashable, Sendable {
   package var requestedHolder: NodeID?
   /// Whether the address is being removed. The entry is deleted once the address is unassigned.
   package var isLeaving = false
+  /// Nil unless some host may take the address without a quorum.
+  package var roster: SegmentRoster?
   /// The most recent past assignments, oldest first.
   package private(set) var past: [PastAddressAssignment] = []
 
@@ -214,21 +230,30 @@ package struct ServiceAddressEntry: Hashable, Sendable {
   /// Ends the current assignment, if any.
   package mutating func end(at time: LogTime) {
     guard let hold else { return }
-    past.append(
+    record(
       PastAddressAssignment(
         node: hold.node, reason: hold.reason, from: hold.since, until: time, downtime: hold.downtime
       ))
-    if past.count > Limits.pastAssignments { past.removeFirst(past.count - Limits.pastAssignments) }
     self.hold = nil
   }
 
+  mutating func record(_ assignment: PastAddressAssignment) {
+    past = past.suffix(Limits.pastAssignments - 1) + [assignment]
+  }
+
   /// Records an outage that lasted `downtime` and ended at `time`. The history shows the current
-  /// assignment as ending before the outage and starting again after it.
+  /// assignment as ending before the outage and starting again after it. An address that needs no
+  /// quorum was served meanwhile, so that time becomes a period of its own.
   package mutating func resume(after downtime: TimeSpan, at time: LogTime) {
     guard var resumed = hold else { return }
     let start = time.milliseconds - min(time.milliseconds, downtime.milliseconds)
-    end(at: max(resumed.since, LogTime(milliseconds: start)))
+    let lapse = max(resumed.since, LogTime(milliseconds: start))
+    if !isOnSegment || lapse > resumed.since { end(at: lapse) }
     (resumed.since, resumed.reason, resumed.downtime) = (time, .lost, downtime)
+    if isOnSegment {
+      record(PastAddressAssignment(node: resumed.node, reason: .noQuorum, from: lapse, until: time))
+      (resumed.reason, resumed.downtime) = (.segment, nil)
+    }
     hold = resumed
   }
 }

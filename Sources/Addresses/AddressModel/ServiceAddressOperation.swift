@@ -35,6 +35,8 @@ public enum ServiceAddressOperation: Hashable, Sendable {
   /// Records that the assignment with this number is served again after a loss of quorum. It
   /// changes only the history. Only the leader proposes this.
   case resume(IPAddress, UInt64, downtime: TimeSpan)
+  /// Changes an address that needs no quorum. Only the leader proposes this.
+  case segment(IPAddress, SegmentChange)
 
   /// The new holder of an address. The fields match those of `AddressAssignment`.
   public struct Assignment: Hashable, Sendable {
@@ -43,7 +45,7 @@ public enum ServiceAddressOperation: Hashable, Sendable {
     public let releaseDelay: TimeSpan
     public let reason: AssignmentReason
     package var downtime: TimeSpan?
-    /// The fencing token of the forced pin that `AddressPinChange.adopt` adopts, which later tokens
+    /// The fencing token with which a host has taken the address by itself, and which later tokens
     /// must exceed. Requires feature level 7.
     package var pinToken: UInt64?
 
@@ -71,12 +73,23 @@ extension ServiceAddressOperation {
     static let removeVersion: UInt8 = 9
     static let pin: UInt8 = 10
     static let resume: UInt8 = 11
+    static let segment: UInt8 = 12
+  }
+
+  /// Whether it concerns the election of a holder, which needs feature level 7.
+  package var concernsElection: Bool {
+    switch self {
+    case .segment: true
+    case .pass(_, _, let next?), .pin(_, .adopt(_, let next, _)):
+      next.reason.code >= AssignmentReason.segment.code
+    case _: false
+    }
   }
 
   package var needsLevel5: Bool {
     switch self {
     case .define(let service): service.options.needsLevel5
-    case .redefine, .confirm, .removeVersion, .pin, .resume: true
+    case .redefine, .confirm, .removeVersion, .pin, .resume, .segment: true
     case .pass(_, _, let next): next?.downtime != nil
     case .remove, .move, .drain, .revoke: false
     }
@@ -86,7 +99,8 @@ extension ServiceAddressOperation {
     switch self {
     case .define(let service): 1 + service.encodedSize
     case .redefine(let service, _): 10 + service.encodedSize
-    case .remove, .move, .drain, .revoke, .pass, .confirm, .removeVersion, .pin, .resume: 64
+    case .remove, .move, .drain, .revoke, .pass, .confirm, .removeVersion, .pin, .resume, .segment:
+      64
     }
   }
 
@@ -109,6 +123,10 @@ extension ServiceAddressOperation {
       writer.write(version)
     case .pin(let address, let change):
       writer.write(WireTag.pin)
+      address.write(to: &writer)
+      change.write(to: &writer)
+    case .segment(let address, let change):
+      writer.write(WireTag.segment)
       address.write(to: &writer)
       change.write(to: &writer)
     case .resume(let address, let number, let downtime):
@@ -154,6 +172,7 @@ extension ServiceAddressOperation {
       self = .removeVersion(address, try reader.readUInt64())
     case WireTag.pin:
       self = .pin(try IPAddress(from: &reader), try AddressPinChange(from: &reader))
+    case WireTag.segment: self = try .segment(IPAddress(from: &reader), .init(from: &reader))
     case WireTag.resume:
       let (address, number) = (try IPAddress(from: &reader), try reader.readUInt64())
       self = .resume(address, number, downtime: TimeSpan(nanoseconds: try reader.readUInt64()))

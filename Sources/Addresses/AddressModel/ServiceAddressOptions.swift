@@ -29,6 +29,8 @@ package struct ServiceAddressOptions: Hashable, Sendable {
   package var isProbed = true
   /// The probes of the checks after the first.
   package var extraProbes: [HealthCheck.Probe] = []
+  /// Whether the hosts keep the address available without a quorum.
+  package var isQuorumOptional = false
 
   package static let defaultStartGrace = TimeSpan.seconds(30)
   package static let defaultHookTimeout = TimeSpan.seconds(10)
@@ -70,6 +72,7 @@ extension ServiceAddressOptions {
   private static let hasLevel6Settings: UInt8 = 0x20
   /// A flag bit that is set if `extraProbes` follow, which need feature level 7.
   private static let hasExtraProbes: UInt8 = 0x10
+  private static let needsNoQuorum: UInt8 = 0x08
 
   private var hasLevel6Settings: Bool {
     !isProbed || balancers.contains(where: \.resetsConnections)
@@ -97,6 +100,7 @@ extension ServiceAddressOptions {
     if isList { flags |= Self.hasBalancerList }
     if hasLevel6Settings { flags |= Self.hasLevel6Settings }
     if !extraProbes.isEmpty { flags |= Self.hasExtraProbes }
+    if isQuorumOptional { flags |= Self.needsNoQuorum }
     writer.write(flags)
     if !extraProbes.isEmpty { writer.write(UInt32(extraProbes.count)) }
     for probe in extraProbes { probe.write(to: &writer) }
@@ -127,6 +131,7 @@ extension ServiceAddressOptions {
     let flags = try reader.readUInt8()
     let known =
       Self.hasStartGrace | Self.hasBalancerList | Self.hasLevel6Settings | Self.hasExtraProbes
+      | Self.needsNoQuorum
     guard flags & ~known <= 1 else { throw .unknown("flag", value: UInt64(flags)) }
     if flags & Self.hasExtraProbes != 0 {
       for _ in 0..<(try reader.readCount(limit: Self.maxExtraProbes)) {
@@ -135,7 +140,7 @@ extension ServiceAddressOptions {
       // An empty list would pass the level check, although older nodes reject the flag.
       guard !extraProbes.isEmpty else { throw .unknown("flag", value: UInt64(flags)) }
     }
-    hookFailureCounts = flags & 1 != 0
+    (hookFailureCounts, isQuorumOptional) = (flags & 1 != 0, flags & Self.needsNoQuorum != 0)
     if flags & Self.hasStartGrace != 0 {
       startGrace = TimeSpan(nanoseconds: try reader.readUInt64())
     }

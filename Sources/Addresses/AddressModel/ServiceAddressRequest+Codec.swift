@@ -7,12 +7,12 @@ extension ServiceAddressRequest {
   package func write(to writer: inout ByteWriter) {
     switch self {
     case .overview: writer.write(UInt8(1))
-    case .forcePin(let address, let isPinned):
-      writer.write(UInt8(4))
+    case .forcePin(let address, let isWanted), .take(let address, let isWanted):
+      writer.write(UInt8(self == .take(address, isWanted) ? 6 : 4))
       writer.write(text: address)
-      writer.write(isPinned)
+      writer.write(isWanted)
     case .report(let report):
-      writer.write(UInt8(3))
+      writer.write(UInt8(report.views.isEmpty ? 3 : 5))
       writer.write(report.runID)
       writer.write(report.releaseDelay.nanoseconds)
       report.released.write(to: &writer)
@@ -29,6 +29,11 @@ extension ServiceAddressRequest {
         address.write(to: &writer)
         pin.write(to: &writer)
       }
+      if !report.views.isEmpty { writer.write(UInt32(report.views.count)) }
+      for (address, view) in report.views {
+        address.write(to: &writer)
+        view.write(to: &writer)
+      }
     }
   }
 
@@ -36,7 +41,7 @@ extension ServiceAddressRequest {
     let code = try reader.readUInt8()
     switch code {
     case 1: self = .overview
-    case 2, 3:
+    case 2, 3, 5:
       let runID = try reader.readUInt64()
       var report = AddressCandidateReport(
         runID: runID, releaseDelay: try TimeSpan(releaseDelayFrom: &reader))
@@ -65,7 +70,12 @@ extension ServiceAddressRequest {
           report.pins[address] = try HostPin(from: &reader)
         }
       }
+      for _ in 0..<(code == 5 ? try reader.readCount(limit: 2 * Limits.services) : 0) {
+        let address = try IPAddress(from: &reader)
+        report.views[address] = try SegmentView(from: &reader)
+      }
       self = .report(report)
+    case 6: self = .take(try reader.readText(limit: Limits.name), try reader.readBool())
     case 4: self = .forcePin(try reader.readText(limit: Limits.name), try reader.readBool())
     default: throw .unknown("address request", value: UInt64(code))
     }
@@ -84,6 +94,7 @@ extension ServiceAddressResponse {
         writer.write(optional: line.condition) { $1.write(to: &$0) }
         line.balancers.write(to: &writer)
         writer.write(optional: line.pin) { $1.write(to: &$0) }
+        if line.entry.roster != nil { writer.write(line.isWithoutQuorum) }
       }
       writer.write(UInt32(overview.candidates.count))
       for candidate in overview.candidates {
@@ -119,6 +130,7 @@ extension ServiceAddressResponse {
         if try reader.readBool() { line.condition = try ServiceAddressCondition(from: &reader) }
         line.balancers = try [BalancerStatus](from: &reader)
         if try reader.readBool() { line.pin = try AddressPinState(from: &reader) }
+        if entry.roster != nil { line.isWithoutQuorum = try reader.readBool() }
         lines.append(line)
       }
       var candidates: [ServiceAddressOverview.Candidate] = []
@@ -160,12 +172,12 @@ extension ServiceAddressCondition {
 }
 
 extension [UInt64] {
-  fileprivate func write(to writer: inout ByteWriter) {
+  func write(to writer: inout ByteWriter) {
     writer.write(UInt32(count))
     for number in self { writer.write(number) }
   }
 
-  fileprivate init(from reader: inout ByteReader) throws(BinaryDecodingError) {
+  init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     self = []
     for _ in 0..<(try reader.readCount(limit: Limits.services)) {
       append(try reader.readUInt64())

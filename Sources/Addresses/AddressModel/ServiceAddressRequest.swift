@@ -12,6 +12,16 @@ package enum ServiceAddressRequest: Hashable, Sendable {
   /// Pins (true) or releases (false) the address with this IP address or name on the receiving
   /// node, which must have no quorum. Never forwarded.
   case forcePin(String, Bool)
+  /// Makes the receiving node take (true) or release (false) an address that needs no quorum.
+  /// Never forwarded.
+  case take(String, Bool)
+
+  package var isForThisHost: Bool {
+    switch self {
+    case .forcePin, .take: true
+    case .overview, .report: false
+    }
+  }
 }
 
 /// The response to a `ServiceAddressRequest`.
@@ -19,11 +29,12 @@ package enum ServiceAddressResponse: Hashable, Sendable {
   case overview(ServiceAddressOverview)
   /// The address assignments that the leader renewed, identified by `AddressAssignment.number`. A
   /// renewal is a short lease from the leader (a sublease), whose duration counts from the time at
-  /// which the node sent its request.
+  /// which the node sent its request. For an address that needs no quorum, another node's
+  /// assignment is listed if the leader vouches that it is being served.
   case allowed([UInt64])
   /// Like `allowed`, with the addresses whose reported pins the node must release.
   case pinsRejected([IPAddress], allowed: [UInt64])
-  /// The host has carried out a `forcePin` request for this address.
+  /// The host has carried out a `forcePin` or `take` request for this address.
   case forced(IPAddress)
 }
 
@@ -105,6 +116,8 @@ package struct AddressCandidateReport: Hashable, Sendable {
   package var isLeaving = false
   /// The host's pins. Those of unlisted addresses are unknown.
   package var pins = SortedMap<IPAddress, HostPin>()
+  /// What the host knows about the addresses for which it is a candidate on the segment.
+  package var views = SortedMap<IPAddress, SegmentView>()
 
   package init(runID: UInt64, releaseDelay: TimeSpan) {
     self.runID = runID
@@ -143,6 +156,8 @@ package struct ServiceAddressOverview: Hashable, Sendable {
     /// The holder's recent status of each load balancer. Empty if there is none.
     package var balancers: [BalancerStatus] = []
     package var pin: AddressPinState?
+    /// Whether the holder has no contact with a leader, as far as the responding node can see.
+    package var isWithoutQuorum = false
 
     package init(entry: ServiceAddressEntry, mayFail: UInt64) {
       self.entry = entry

@@ -1,6 +1,8 @@
 internal import Determinism
 
 enum Limits {
+  /// How long the hook of an address that needs no quorum waits for its record to be written.
+  static let hookRecordTimeout = TimeSpan.milliseconds(500)
   /// The local ports of checks from a load balancer's source address. They lie below clients' usual
   /// ephemeral ports: after a takeover, a check would reset an idle connection with the same port.
   static let checkPorts = 24576..<28672

@@ -54,7 +54,9 @@ final class GuardLogger {
       write("\(name)now holds " + channel.addresses.map { "\($0)" }.joined(separator: ", "))
     case .pinned(_, let reason?): writeOnce("\(name)cannot change the pin: \(reason)")
     case .pinned(let record, nil): write(name + (record == nil ? "is not pinned" : "is pinned"))
-    case .announced, .detected, .renewed, .condition, .backends, .flows, .draining, .path: break
+    case .announced, .detected, .renewed, .condition, .backends, .flows, .draining, .path,
+      .election:
+      break
     }
   }
 

@@ -132,6 +132,7 @@ extension GuardReconciler {
     guard let lease = channel.lease, !lease.awaitsForwarding, let claim = lease.unconfirmed.take()
     else { return }
     send(.claimed(claim.term), on: channel)
+    if channel.election != nil { elections.deadline = .immediately }
     if claim.isRenewed {
       send(.renewed(claim.term, until: lease.until), on: channel)
     }

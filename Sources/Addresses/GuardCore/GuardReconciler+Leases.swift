@@ -113,7 +113,7 @@ extension GuardReconciler {
     for channel in renewed {
       // Without a fence, the lifetime is all that the kernel knows of the lease.
       if rules.isAbsent, let lease = channel.lease { maintain(channel, under: lease) }
-      guard let lease = channel.lease else { continue }
+      guard let lease = channel.lease, channel.election == nil else { continue }
       send(.renewed(lease.term, until: lease.until), on: channel)
     }
   }
@@ -136,6 +136,7 @@ extension GuardReconciler {
   /// Ends the claim or the lease in memory. The next `commit` applies that to the kernel.
   func release(_ channel: GuardChannel, resetting: Bool) {
     let lease = channel.lease
+    if channel.election?.isHolder == true { elections.deadline = .immediately }
     channel.phase = .free
     guard let lease else { return }
     rejectUpdate(of: channel, because: "this host no longer holds \(channel.addresses[0])")

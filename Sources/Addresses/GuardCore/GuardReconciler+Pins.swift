@@ -11,6 +11,7 @@ extension GuardReconciler {
   /// Returns the rejection, if any.
   func pin(_ channel: GuardChannel, as wanted: GuardPin) -> String? {
     guard !channel.isVIP else { return "only a service address can be pinned" }
+    guard channel.election == nil else { return "its hosts elect its holder" }
     guard let lease = channel.lease, lease.isPinned || lease.term == wanted.term,
       lease.unconfirmed == nil, kernel.now() < lease.until
     else { return "this host has no lease on \(channel.addresses[0])" }
@@ -165,16 +166,8 @@ extension GuardReconciler {
     guard !new.isVIP, let channel = channels[new.addresses[0]],
       channel.endpoint == .detached, channel.addresses[0] == new.addresses[0]
     else { return false }
-    if case let hello = new.hello, hello.cluster.number == channel.hello.cluster.number {
-      channel.hello = GuardHello(
-        cluster: hello.cluster, node: hello.node, addresses: channel.hello.addresses,
-        lifetimeSeconds: hello.lifetimeSeconds, port: hello.port)
-    }
-    channels.move(channel, to: new.endpoint)
-    (channel.health.reportedStatuses, channel.health.reportedBackends) = (nil, [])
-    (channel.health.reportedCopyProblem, channel.health.isRepeatDue) = (nil, true)
+    attach(channel, to: new)
     reportPin(of: channel, rejection: nil)
-    observations.request()
     return true
   }
 

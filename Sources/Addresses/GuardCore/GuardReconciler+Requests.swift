@@ -20,6 +20,10 @@ extension GuardReconciler {
     case .pin(let wanted): reportPin(of: channel, rejection: pin(channel, as: wanted))
     case .unpin(let term, let until):
       reportPin(of: channel, rejection: unpin(channel, to: term, until: until))
+    case .stand(let candidacy): stand(channel, as: candidacy)
+    case .withdraw(let term, let until): withdraw(channel, to: term, until: until)
+    case .vouch(let holders, let time):
+      for (address, node) in holders { channels[address]?.election?.vouch(for: node, at: time) }
     case .claim(let term, let until), .forceClaim(let term, let until):
       let isForced = !channel.isVIP && request == .forceClaim(term, until: until)
       beginClaim(.init(term: term, until: until, isForced: isForced), on: channel)
@@ -59,7 +63,7 @@ extension GuardReconciler {
     // Any other request is a late one, for a channel that has ended.
     guard let hello = request.hello else { return }
     let channel = GuardChannel(hello, isVIP: request == .hello(hello), at: endpoint)
-    guard !attachToPin(channel) else { return }
+    guard !attachToElection(channel), !attachToPin(channel) else { return }
     if let reason = channels.rejection(of: channel) ?? unknownPin(on: channel) {
       return reject(channel, because: reason)
     }
@@ -112,8 +116,26 @@ extension GuardReconciler {
     }
   }
 
-  private func end(_ channel: GuardChannel, notifying: Bool) {
-    guard !channel.isPinned else { return channels.move(channel, to: .detached) }
+  /// Gives a channel that has outlived its kvnode the endpoint of a new handshake.
+  func attach(_ channel: GuardChannel, to new: GuardChannel) {
+    if case let hello = new.hello, hello.cluster.number == channel.hello.cluster.number {
+      channel.hello = GuardHello(
+        cluster: hello.cluster, node: hello.node, addresses: channel.hello.addresses,
+        lifetimeSeconds: hello.lifetimeSeconds, port: hello.port)
+    }
+    channels.move(channel, to: new.endpoint)
+    (channel.health.reportedStatuses, channel.health.reportedBackends) = (nil, [])
+    (channel.health.reportedCopyProblem, channel.health.isRepeatDue) = (nil, true)
+    observations.request()
+  }
+
+  func end(_ channel: GuardChannel, notifying: Bool) {
+    guard !channel.isPinned, channel.election == nil else {
+      // The next kvnode's checks start afresh.
+      channel.fitness = min(channel.fitness, .doubtful)
+      if channel.election != nil { elections.deadline = .immediately }
+      return channels.move(channel, to: .detached)
+    }
     if notifying, channel.lease != nil, let notice = channel.releaseNotice {
       outbox.notices.append(notice)
     }

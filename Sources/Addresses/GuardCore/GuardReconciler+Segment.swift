@@ -48,11 +48,16 @@ extension GuardReconciler {
     case .ended: break
     // The other host is usually the legitimate holder.
     case .free: if channel.detection.take() != nil { send(.detected(other), on: channel) }
+    case .probing(let claim) where channel.election != nil:
+      refuse(claim.term, on: channel, .conflict(other))
+      guard channel.election?.hasRival == false else { return }
+      suspend(
+        channel, because: "another host, \(other), answers for \(address) without a heartbeat")
     case .probing(let claim):
       send(.conflict(address, other), on: channel)
       refuse(claim.term, on: channel, .conflict(other))
     case .holding(let lease):
-      guard kernel.now() < lease.until else { return }
+      guard kernel.now() < lease.until, channel.election?.hasRival != true else { return }
       let reaction = lease.recordConflict(with: other, at: kernel.now())
       if reaction.report { send(.conflict(address, other), on: channel) }
       if reaction.defend { announce(channel.placements, of: channel) }

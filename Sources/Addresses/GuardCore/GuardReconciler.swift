@@ -19,6 +19,7 @@ import RaftTypes
 /// - A claim with a lower term than an earlier claim is rejected.
 /// - A channel holds all of its addresses or none.
 /// - A pin is the exception to deadlines and fences: see GuardReconciler+Pins.swift.
+/// - An election replaces kvnode's claims and renewals: see GuardReconciler+Elections.swift.
 package final class GuardReconciler<Kernel: HostNetwork> {
   let kernel: Kernel
   let settings: GuardSettings
@@ -51,6 +52,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
   var pendingScans: ArraySlice<PendingScan> = []
   var listener = SegmentListener()
   var relay: SYNRelay
+  var elections = ElectionSchedule()
   /// While set, a killed guard's rules may still block or forward any address.
   var leftoverFailure: String?
   /// Why the pin records cannot be listed. While set, any service address may be pinned.
@@ -76,7 +78,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     guard checkQueue.isEmpty, !hasClockStepped else { return .immediately }
     return min(
       channelDeadline, observations.deadline, released.deadline, rules.updateAt, scans.deadline,
-      relay.deadline, paths.deadline)
+      relay.deadline, paths.deadline, elections.deadline)
   }
 
   /// The socket to read first, because the VIP has the shortest lease.
@@ -97,6 +99,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
     throws(AddressReleaseError)
   {
     guard channels.sockets[socket] != nil else { return }
+    elections.nodeHeardAt = kernel.now()
     var batch = RequestBatch()
     for envelope in packet.envelopes {
       accept(envelope.message, at: .init(socket: socket, number: envelope.channel), into: &batch)
@@ -139,6 +142,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
       if formerHolds.recordClaim(of: address, at: kernel.now()) { rules.scheduleUpdate() }
       handleConflict(on: address, with: other)
     case .probed(let address): handleProbe(for: address)
+    case .heartbeat(let payload, let link): receiveHeartbeat(payload, on: link)
     }
     flush()
   }
@@ -151,6 +155,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
       extendFences(of: channels.all)
       try commit()
     }
+    if kernel.now() >= elections.deadline { try advanceElections() }
     if kernel.now() >= channelDeadline {
       channelDeadline = .distantFuture
       try advance(channels.all)
@@ -180,6 +185,7 @@ package final class GuardReconciler<Kernel: HostNetwork> {
       forget(socket, notifying: false)
       outbox.closing.append((socket, nil))
     }
+    try abandonElections()
     try commit()
     for _ in 0..<Limits.cleanupStepsAtExit where channels.all.contains(where: \.needsRepair) {
       try advance(channels.all)

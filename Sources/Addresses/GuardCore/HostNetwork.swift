@@ -10,6 +10,8 @@ package protocol HostNetwork: AnyObject {
 
   /// CLOCK_BOOTTIME.
   func now() -> Instant
+  /// CLOCK_REALTIME, in microseconds.
+  func wallClock() -> UInt64
 
   // MARK: Observing
 
@@ -104,6 +106,8 @@ package protocol HostNetwork: AnyObject {
   func solicit(
     _ address: IPAddress, at destination: HardwareAddress?, from source: IPAddress, on link: Link
   ) throws(HostNetworkError)
+  /// Sends an encoded `SegmentHeartbeat` to the link's segment.
+  func broadcast(heartbeat: [UInt8], on link: Link) throws(HostNetworkError)
 
   /// Resets this host's TCP connections on the addresses.
   func resetConnections(of addresses: [IPAddress]) throws(HostNetworkError)
@@ -143,4 +147,6 @@ package enum HostNetworkEvent: Hashable, Sendable {
   case answered(IPAddress, by: HardwareAddress)
   /// Another host has sent an ARP probe for the address.
   case probed(IPAddress)
+  /// Another host's encoded `SegmentHeartbeat`. Reported once this host has sent one.
+  case heartbeat([UInt8], link: Int32)
 }

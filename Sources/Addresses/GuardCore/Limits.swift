@@ -91,6 +91,16 @@ enum Limits {
   /// How many interface names an error message lists.
   static let listedInterfaces = 8
 
+  // MARK: Elections
+
+  /// The most other hosts that an election remembers. Heartbeats are no more trusted than ARP.
+  static let candidates = 64
+  /// How long a holder takes no new connections before a planned release, as kvnode's does.
+  static let handoverDrain = TimeSpan.milliseconds(50)
+  /// How long a holder that nothing checks stays beside a healthy standby. It covers a restart of
+  /// kvnode, and kvnodes that all fail or all return within seconds of each other.
+  static let doubtfulHold = TimeSpan.seconds(5)
+
   // MARK: Flow copies
 
   /// How often a holder counts its connections and sends its flow copy.

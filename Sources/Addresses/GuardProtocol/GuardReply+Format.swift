@@ -1,3 +1,4 @@
+internal import AddressModel
 package import BinaryCodec
 internal import Determinism
 internal import NetworkTypes
@@ -8,7 +9,7 @@ extension GuardReply {
     case ready = 1, unusable, claimed, refused, released, lost, announced, conflict
     case detected = 10
     case renewed, condition, backends, flows, flowCopyProblem, updated, draining, pinned,
-      path
+      path, election
   }
 
   package var bytes: [UInt8] {
@@ -43,6 +44,9 @@ extension GuardReply {
       for backend in backends { backend.write(to: &writer) }
       writer.write(at.nanoseconds)
     case .path(let observation): observation.write(to: &writer)
+    case .election(let view, let hello):
+      writer.write(optional: view) { $1.write(to: &$0) }
+      hello.write(to: &writer)
     case .flows(let chunk): writer.write(flowChunk: chunk)
     case .flowCopyProblem(let reason), .updated(let reason):
       writer.write(optional: reason) { $0.write(message: $1) }
@@ -76,6 +80,7 @@ extension GuardReply {
     case .updated: .updated
     case .pinned: .pinned
     case .path: .path
+    case .election: .election
     }
   }
 
@@ -121,6 +126,9 @@ extension GuardReply {
         ? PinRecord(decoding: reader.readSized(limit: Limits.packetBytes)) : nil
       self = .pinned(record, rejection: try reader.readOptionalMessage())
     case .path: self = .path(try PathObservation(from: &reader))
+    case .election:
+      let view = try reader.readBool() ? try SegmentView(from: &reader) : nil
+      self = .election(view, try GuardHello(from: &reader))
     case .detected: self = .detected(try reader.readBool() ? try reader.readHardwareAddress() : nil)
     case .conflict:
       self = .conflict(try IPAddress(from: &reader), try reader.readHardwareAddress())

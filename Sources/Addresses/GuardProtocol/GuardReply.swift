@@ -1,3 +1,4 @@
+package import AddressModel
 package import Determinism
 package import NetworkTypes
 package import RaftTypes
@@ -44,6 +45,9 @@ package enum GuardReply: Hashable, Sendable {
   /// pin, this is the first reply and replaces `ready` and `claimed`. If `condition` comes first,
   /// there is no pin. If vipguard cannot tell, it replies `unusable`.
   case pinned(PinRecord?, rejection: String?)
+  /// The state of the election, on every change, with the group that vipguard uses. Nil after
+  /// `withdraw`. If a handshake finds an election, this is the first reply.
+  case election(SegmentView?, GuardHello)
 }
 
 package struct GuardedAddressStatus: Hashable, Sendable {

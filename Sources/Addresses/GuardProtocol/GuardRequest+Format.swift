@@ -8,7 +8,8 @@ internal import RaftTypes
 extension GuardRequest {
   private enum WireTag: UInt8 {
     case hello = 1, probe, claim, renew, release, announce, tickle, releaseNotice, serve, detect,
-      forward, close, forwardList, flows, update, drain, resume, forceClaim, pin, unpin
+      forward, close, forwardList, flows, update, drain, resume, forceClaim, pin, unpin, stand,
+      withdraw, vouch
   }
 
   package var bytes: [UInt8] {
@@ -25,8 +26,16 @@ extension GuardRequest {
     case .forward(let rules): rules.write(to: &writer)
     case .flows(let chunk): writer.write(flowChunk: chunk)
     case .pin(let pin): pin.write(to: &writer)
+    case .stand(let candidacy): candidacy.write(to: &writer)
+    case .vouch(let holders, let time):
+      writer.write(time.nanoseconds)
+      writer.write(UInt32(holders.count))
+      for (address, node) in holders {
+        address.write(to: &writer)
+        writer.write(node.number)
+      }
     case .claim(let term, let until), .renew(let term, let until), .forceClaim(let term, let until),
-      .unpin(let term, let until):
+      .unpin(let term, let until), .withdraw(let term, let until):
       writer.write(term.number)
       writer.write(until.nanoseconds)
     case .release(let term), .announce(let term), .drain(let term), .resume(let term):
@@ -58,6 +67,9 @@ extension GuardRequest {
     case .forceClaim: .forceClaim
     case .pin: .pin
     case .unpin: .unpin
+    case .stand: .stand
+    case .withdraw: .withdraw
+    case .vouch: .vouch
     case .drain: .drain
     case .resume: .resume
     case .release: .release
@@ -99,6 +111,17 @@ extension GuardRequest {
     case .pin: self = .pin(try GuardPin(from: &reader))
     case .unpin:
       self = .unpin(try reader.readTerm(), until: Instant(nanoseconds: try reader.readUInt64()))
+    case .stand: self = .stand(try Candidacy(from: &reader))
+    case .withdraw:
+      self = try .withdraw(reader.readTerm(), until: Instant(nanoseconds: reader.readUInt64()))
+    case .vouch:
+      let time = Instant(nanoseconds: try reader.readUInt64())
+      var holders = SortedMap<IPAddress, NodeID>()
+      for _ in 0..<(try reader.readCount(limit: Limits.vouchedAddresses)) {
+        let address = try IPAddress(from: &reader)
+        holders[address] = NodeID(try reader.readUInt64())
+      }
+      self = .vouch(holders, at: time)
     case .release: self = .release(try reader.readTerm())
     case .announce:
       let term = try reader.readTerm()

@@ -5,7 +5,8 @@ package import RaftTypes
 /// A message from kvnode to vipguard. Instants use CLOCK_BOOTTIME, which both
 /// processes share.
 ///
-/// Closing the socket implies `close`, so a dead process holds no address unless it is pinned.
+/// Closing the socket implies `close`, so a dead process holds no address unless it is pinned or
+/// needs no quorum.
 package enum GuardRequest: Hashable, Sendable {
   /// The handshake for the VIP, sent once. The reply is `ready` or `unusable`.
   case hello(GuardHello)
@@ -60,6 +61,14 @@ package enum GuardRequest: Hashable, Sendable {
   /// Change the group, or a unit's stop timeout, without ending the lease. The first address stays.
   /// The reply is `updated`.
   case update(GuardHello)
+  /// Take part in the election of the holder, or change the terms. vipguard then claims, renews and
+  /// releases by itself, even after the channel ends. The replies are `election`.
+  case stand(Candidacy)
+  /// Leave the election. An address that is held gets this lease, or else is `lost`.
+  case withdraw(Term, until: Instant)
+  /// The leader says that these nodes served these addresses at this time. It concerns all
+  /// channels. Any packet, including an empty list, shows that kvnode is running.
+  case vouch(SortedMap<IPAddress, NodeID>, at: Instant)
   /// End the channel: release its addresses, and send its release notice if they were held.
   case close
 }
@@ -70,7 +79,8 @@ extension GuardRequest {
     switch self {
     case .hello(let hello), .serve(let hello): hello
     case .probe, .claim, .renew, .release, .announce, .releaseNotice, .tickle, .detect, .forward,
-      .flows, .update, .close, .drain, .resume, .forceClaim, .pin, .unpin, .checkPath:
+      .flows, .update, .close, .drain, .resume, .forceClaim, .pin, .unpin, .checkPath, .stand,
+      .withdraw, .vouch:
       nil
     }
   }

@@ -1,3 +1,5 @@
+package import Determinism
+
 /// Message size limits. Both ends run on one host; the limits keep a bug in
 /// one from exhausting the other's memory.
 package enum Limits {
@@ -38,6 +40,11 @@ package enum Limits {
   static let targets = 65
   /// The most targets of a load balancer in the short encoding.
   static let maxShortEncodingTargets = 64
+  /// The room for addresses in a heartbeat, which then fits the least MTU of IPv6.
+  static let heartbeatEntryBytes = 1250
+  package static let heartbeatInterval = TimeSpan.milliseconds(20)...TimeSpan.seconds(10)
+  /// The most addresses in a `vouch` request: all service addresses.
+  static let vouchedAddresses = 256
   /// The first byte of a `PinRecord`.
   static let pinRecordVersion: UInt8 = 1
   /// The first byte of a `FlowChunk`.

@@ -62,6 +62,7 @@ enum Limits {
   /// Maximum bytes captured per Ethernet frame. ARP needs 42. NDP needs 78, which leaves room for
   /// 22 eight-byte options; in practice the link-layer address is the first option.
   static let frame = 256
+  static let heartbeatFrame = 1514
   /// Maximum number of ARP or NDP frames processed per read, so that a flood cannot delay lease
   /// renewals. 64 frames take less than a millisecond.
   static let maxFramesPerRead = 64

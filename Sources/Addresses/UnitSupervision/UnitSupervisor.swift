@@ -115,7 +115,7 @@ package struct UnitSupervisor: Sendable {
     case .update(let hello):
       replies.append(.updated(rejection: setStopTimeout(.seconds(UInt64(hello.lifetimeSeconds)))))
     case .probe, .announce, .releaseNotice, .tickle, .detect, .forward, .flows, .drain, .resume,
-      .checkPath:
+      .checkPath, .stand, .withdraw, .vouch:
       break
     }
   }

@@ -229,7 +229,7 @@ package struct Replica: Sendable {
     case .addressLeasePolicy(let terms): address.leasePolicyChanged(terms, &state)
     case .service(let address, let event): handle(event, to: address)
     case .path(let result): paths.probed(result, &state)
-    case .balancer(let update): services.balancers.handle(update, from: state.settings.id, &state)
+    case .balancer(let update): services.relay(update, from: state.settings.id, &state)
     case .serviceExpiryMargin(let slack): services.setExpiryMargin(slack)
     case .timePassed: break
     case .stop: shutdown.begin(services, &state)
@@ -295,7 +295,7 @@ package struct Replica: Sendable {
     case .addressReleased(let term): address.wasReleased(in: term, by: peer)
     case .assignmentReleased(let number): services.wasReleased(number, by: peer)
     case .flows(let update): address.receive(update)
-    case .balancer(let update): services.balancers.handle(update, from: peer, &state)
+    case .balancer(let update): services.relay(update, from: peer, &state)
     case .path(let report): paths.receive(report, from: peer, at: state.now)
     case .probe(let probe): slowness.receive(probe, from: peer, &state)
     }
@@ -717,6 +717,14 @@ extension Replica {
   package func moves(of address: IPAddress) -> UInt64 { services.moves[address] }
   /// Whether each service address is pinned, as far as this node knows.
   package var addressPins: SortedMap<IPAddress, Bool> { services.pins(state) }
+  package var holdersWithoutQuorum: SortedMap<IPAddress, NodeID> {
+    services.holdersWithoutQuorum(state)
+  }
+  /// How often this process has seen its host be a second holder, for each address that needs no
+  /// quorum.
+  package var addressOverlaps: SortedMap<IPAddress, UInt64> {
+    SortedMap(services.views.keys.map { ($0, services.overlaps[$0] ?? 0) })
+  }
   package var rejectedPins: [IPAddress] { services.rejectedPins(at: state.now) }
   package var heldServiceAddresses: [IPAddress] {
     services.held.flatMap { definition(of: $0)?.addresses ?? [] }

@@ -156,7 +156,7 @@ extension AccessProbe {
     for verb in ["promote", "demote", "drain", "undrain"] {
       requests.append(("POST \(member)/\(verb)", nil))
     }
-    for verb in ["pin", "unpin", "force-pin", "force-unpin"] {
+    for verb in ["pin", "unpin", "force-pin", "force-unpin", "take", "release"] {
       requests.append(("POST \(address)/\(verb)", nil))
     }
     return requests.map { AccessProbe($0, $1, for: .onlyRoot) }

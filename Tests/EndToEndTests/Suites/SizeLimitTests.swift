@@ -25,7 +25,9 @@ extension EndToEnd {
         "cluster/ca", "cluster/upgrade", "cluster/leader/transfer", "cluster/members/{id}/promote",
         "cluster/members/{id}/demote", "cluster/members/{id}/undrain", "auth/revoke-tokens",
         "cluster/epochs/dismiss", "addresses/{address}/pin", "addresses/{address}/unpin",
-        "addresses/{address}/force-pin", "addresses/{address}/force-unpin", "auth/password",
+        "addresses/{address}/force-pin", "addresses/{address}/force-unpin",
+        "addresses/{address}/take",
+        "addresses/{address}/release", "auth/password",
         "users/{name}/revoke-tokens", "users/{name}/certificate",
       ].map { "POST /v1/\($0)" }
       + [

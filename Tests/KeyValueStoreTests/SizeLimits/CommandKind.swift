@@ -7,7 +7,7 @@ enum CommandKind: CaseIterable {
   case openSession, renewSession, closeSession
   case grantLease, renewLeases, revokeLease, expireLeases
   case defineService, removeService, moveService, drainNode, revokeService, assignService
-  case redefineService, confirmService, pinService, resumeService
+  case redefineService, confirmService, pinService, resumeService, electService
   case enable, disable, addUser, setPassword, removeUser, grantRole, revokeRole
   case addRole, removeRole, permit, forbid, rotatePassword, renewToken
 
@@ -40,6 +40,7 @@ enum CommandKind: CaseIterable {
     case .service(.pin): [.pinService]
     case .service(.confirm): [.confirmService]
     case .service(.resume): [.resumeService]
+    case .service(.segment): [.electService]
     case .auth(let changes): changes.map(kind)
     }
   }

@@ -93,6 +93,21 @@ struct MaxSizeCommandGenerator {
       address, store.services.entries[address]?.hold?.number ?? 0, downtime: .seconds(1))
   }
 
+  private func election(on node: NodeID, _ store: Store) -> [ServiceAddressOperation] {
+    var service = ServiceAddress(Self.address(99), name: "edge", policy: .spread)
+    service.options.isQuorumOptional = true
+    let entry = store.services.entries[service.address]
+    var next = ServiceAddressOperation.Assignment(
+      node: node, runID: .max, releaseDelay: .seconds(120), reason: .segment)
+    next.pinToken = 1 << 52
+    let nodes = (1...256).map { NodeID(.max - $0) }
+    let changes: [SegmentChange] = [
+      .roster(over: entry?.roster?.index ?? .zero, hosts: nodes, retiring: nodes),
+      .place(over: entry?.hold?.number, next), .overlap(node, 0...(.max)),
+    ]
+    return [.define(service)] + changes.map { .segment(service.address, $0) }
+  }
+
   private mutating func operations(_ kind: CommandKind, _ store: Store) -> [Command.Operation] {
     let lease = LeaseID(pick([1, 1 << 63, .max]))
     let grant = Command.Operation.lease(.grant(id: lease, timeToLive: pick([0, .max])))
@@ -140,12 +155,13 @@ struct MaxSizeCommandGenerator {
     case .drainNode: return [.service(.drain(node, pick([true, false])))]
     case .redefineService: return [.service(.redefine(Self.service(number), ifVersion: nil))]
     case .confirmService, .resumeService: return [.service(record(kind, address, store))]
+    case .electService: return election(on: node, store).map { .service($0) }
     case .pinService: return [define] + pinOperations(address, node, over: assignment)
     case .revokeService: return [.service(.revoke(address, assignment ?? 0))]
     case .assignService:
       let next = ServiceAddressOperation.Assignment(
         node: node, runID: .max, releaseDelay: .seconds(120),
-        reason: pick(AssignmentReason.allCases))
+        reason: pick([.free, .lost, .unhealthy, .requested, .policy]))
       return [define, .service(.pass(address, over: assignment, next: next))]
     case .enable: return [.auth([.enable])]
     case .disable: return [.auth([.disable])]

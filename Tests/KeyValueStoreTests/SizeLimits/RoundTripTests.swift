@@ -62,7 +62,7 @@ struct RoundTripTests {
     let later: [CommandKind] =
       level < .newest
       ? [.redefineService, .confirmService, .pinService, .resumeService, .quota]
-        + [.rotatePassword, .renewToken] : []
+        + [.rotatePassword, .renewToken, .electService] : []
     let available = CommandKind.allCases.filter { !later.contains($0) }
     var (kinds, tables) = (Set(available), Set(SnapshotTableTag.allCases))
     // Only a store that was compacted at level 1 has this table; `fullTable` covers it.

@@ -6,6 +6,7 @@ import SimulatedHosts
 /// The simulator's kernel, with a clock that only the script advances.
 final class ModelHost: ScriptedHost, HostScheduler {
   private struct ExactClock: HostClock {
+    func wallMicroseconds(_ now: Instant) -> UInt64 { now.nanoseconds / 1000 }
     func local(_ now: Instant) -> Instant { now }
     func simulationTime(_ instant: Instant) -> Instant { instant }
   }

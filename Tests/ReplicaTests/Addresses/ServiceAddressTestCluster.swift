@@ -168,7 +168,7 @@ struct ServiceAddressTestCluster {
       replicas.step(node, .service(address, .claimed(number)))
     case .pin(let number): pin(node, address, number, isForced: false)
     case .forcePin(let number, let token): pin(node, address, number, isForced: true, token: token)
-    case .probe: break
+    case .probe, .election: break
     case .unpin(_, let until):
       leases[node]?[address]?.until = until
       reportPin(node, address)

@@ -16,7 +16,14 @@ import schemathesis  # type: ignore[import-not-found]
 
 # Only their errors are checked. A CA update must be signed with the CA's key, and the others need a
 # host that holds addresses, which the runbook's pin drill has.
-WITHOUT_SUCCESS = {"updateCA", "pinAddress", "forcePinAddress", "forceUnpinAddress"}
+WITHOUT_SUCCESS = {
+    "updateCA",
+    "pinAddress",
+    "forcePinAddress",
+    "forceUnpinAddress",
+    "takeAddress",
+    "releaseAddress",
+}
 
 
 class Caller:
@@ -171,6 +178,8 @@ def addresses(call: Caller) -> None:
     call("unpinAddress", address)
     call("forcePinAddress", address, status=400)
     call("forceUnpinAddress", address, status=400)
+    call("takeAddress", address, status=400)
+    call("releaseAddress", address, status=400)
     call("drainMember", 3)
     call("listAddresses")
     call("listLocalAddresses")

@@ -94,7 +94,7 @@ final class GuardDaemon {
     switch event {
     case .claimed(let address, _), .answered(let address, _):
       guard run?.network.isListening(for: address) == true else { return }
-    case .changed, .clockStepped, .probed: break
+    case .changed, .clockStepped, .probed, .heartbeat: break
     }
     process?.schedule(within: Limits.socketDelay) { [unowned self] in step { $0.handle(event) } }
   }

@@ -14,6 +14,8 @@ package final class OperatorPrograms {
   package private(set) var failedHooks = 0
   /// The assignment whose claim hook has succeeded, until its release hook starts.
   package private(set) var hookedAssignment: UInt64?
+  /// The fencing token of the latest claim hook for an address that needs no quorum.
+  package private(set) var electedToken: UInt64 = 0
   /// The claims recorded on disk.
   private(set) var unreleased: [AssignmentHook] = []
   private(set) var markedAsPinned = SortedMap<IPAddress, PinMarker>()
@@ -57,9 +59,10 @@ package final class OperatorPrograms {
       }
     case .probeBalancer(let address, let rule, let target):
       guard segment.connects(kernel, to: address, rule.listener, target: target) else { return }
-    case .hook(let action, let hook):
+    case .hook(let action, var hook):
+      hook.runsWithoutDisk = nil
       begin(action, hook)
-      return process.schedule(within: .milliseconds(100)) { [self] in
+      return process.schedule(within: .milliseconds(100)) { [self, hook] in
         completion(.finished(id, failure: finish(action, hook)))
       }
     case .markPinned(let address, let marker): markedAsPinned[address] = marker
@@ -104,7 +107,12 @@ package final class OperatorPrograms {
         "hook out of turn: \(context.name) runs \(action) for \(hook.address)")
     }
     if action != .verify { record(hook) }
-    if action == .release { hookedAssignment = nil }
+    if action == .release, !isElected(hook) { hookedAssignment = nil }
+    if action == .claim, isElected(hook) { electedToken = hook.fencingToken }
+  }
+
+  private func isElected(_ hook: AssignmentHook) -> Bool {
+    segment.elected.contains { "\($0)" == hook.address }
   }
 
   private func finish(_ action: AddressHookScheduler.Action, _ hook: AssignmentHook) -> String? {
@@ -114,7 +122,7 @@ package final class OperatorPrograms {
       failedHooks += 1
       return "failed"
     } else {
-      hookedAssignment = assignment(of: hook)
+      if !isElected(hook) { hookedAssignment = assignment(of: hook) }
       if action == .claim { record(hook, hasSucceeded: true) }
     }
     return nil

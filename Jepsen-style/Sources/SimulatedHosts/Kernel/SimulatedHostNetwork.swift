@@ -20,6 +20,7 @@ package final class SimulatedHostNetwork: HostNetwork {
   }
 
   package func now() -> Instant { kernel.context.now }
+  package func wallClock() -> UInt64 { kernel.context.wallClock }
 
   func isListening(for address: IPAddress) -> Bool {
     listened.contains { $0.address == address && $0.link.index == kernel.link.index }
@@ -291,6 +292,11 @@ package final class SimulatedHostNetwork: HostNetwork {
   ) throws(HostNetworkError) {
     try beginChange(on: link)
     segment.solicit(address, at: destination, from: kernel)
+  }
+
+  package func broadcast(heartbeat: [UInt8], on link: Link) throws(HostNetworkError) {
+    try beginChange(on: link)
+    segment.broadcast(heartbeat: heartbeat, from: kernel)
   }
 
   // The host's own connections are not modeled, so these two can only fail.

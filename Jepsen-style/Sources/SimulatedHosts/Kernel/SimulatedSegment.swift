@@ -12,6 +12,10 @@ package final class SimulatedSegment {
   var backendsWithoutReturnPath: [IPAddress] = []
   var onAnnouncement: () -> Void = {}
 
+  /// The addresses that need no quorum. They rely on probes, which are therefore never lost.
+  package var elected: [IPAddress] = []
+  package var heartbeatLossPercent: UInt64 = 0
+
   private let losesProbes: Bool
 
   /// - Parameter losesProbes: an answered probe rejects a claim, and so hides an unsafe lease.
@@ -93,10 +97,19 @@ package final class SimulatedSegment {
     }
   }
 
+  func broadcast(heartbeat: [UInt8], from sender: SimulatedKernel) {
+    guard sender.isOnSegment else { return }
+    sender.framesSent += 1
+    for kernel in kernels where kernel !== sender && kernel.isOnSegment {
+      if kernel.context.random.chance(heartbeatLossPercent, in: 100) { continue }
+      kernel.onEvent(.heartbeat(heartbeat, link: kernel.link.index))
+    }
+  }
+
   func probe(_ address: IPAddress, from sender: SimulatedKernel) {
     guard sender.isConnected else { return }
     sender.framesSent += 1
-    guard !losesProbes, !sender.isCutOff else { return }
+    guard !losesProbes || elected.contains(address), !sender.isCutOff else { return }
     for kernel in kernels where kernel !== sender && kernel.resolves(address) && !kernel.isCutOff {
       if let hardware = kernel.link.hardware { sender.onEvent(.claimed(address, by: hardware)) }
     }

@@ -78,6 +78,10 @@ package final class HostNemesis {
     return duration
   }
 
+  package func isDisturbing(_ host: SimulatedHost) -> Bool {
+    active.contains { $0.host == host.index || $0.fault == .loseReturnPath }
+  }
+
   package func stop() {
     while let interference = active.popLast() { interference.undo() }
     for host in hosts { host.stallsClaims = false }

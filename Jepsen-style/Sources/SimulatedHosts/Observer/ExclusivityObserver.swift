@@ -14,6 +14,8 @@ package final class ExclusivityObserver {
   package var areReportsTimely = false
   /// A first takeover waits only for members.
   package var isMember: (Int) -> Bool = { _ in true }
+  /// The addresses that hosts may take without a quorum. `ElectionObserver` checks those.
+  package var elected: [IPAddress] = []
   package var onOverlap: (IPAddress) -> Void = { _ in }
   package private(set) var overlaps = 0
   package private(set) var exemptions = Counts<SimulatorExemption>()
@@ -69,7 +71,7 @@ package final class ExclusivityObserver {
   }
 
   private func check(_ address: IPAddress) {
-    guard hosts.count(where: { $0.has(address) }) > 1 else { return }
+    guard !elected.contains(address), hosts.count(where: { $0.has(address) }) > 1 else { return }
     overlaps += 1
     onOverlap(address)
     segment.forgetNeighbor(address)
@@ -130,7 +132,7 @@ package final class ExclusivityObserver {
 }
 
 extension SimulatedHost {
-  fileprivate func has(_ address: IPAddress) -> Bool {
+  func has(_ address: IPAddress) -> Bool {
     kernel.answers(address) || kernel.forwards(address)
   }
 

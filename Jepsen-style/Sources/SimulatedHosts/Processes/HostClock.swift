@@ -4,4 +4,6 @@ package import Determinism
 package protocol HostClock {
   func local(_ now: Instant) -> Instant
   func simulationTime(_ instant: Instant) -> Instant
+  /// The host's CLOCK_REALTIME.
+  func wallMicroseconds(_ now: Instant) -> UInt64
 }

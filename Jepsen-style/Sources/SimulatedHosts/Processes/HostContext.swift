@@ -15,6 +15,7 @@ package final class HostContext {
 
   /// The time on this host's clock.
   var now: Instant { clock.local(scheduler.now) }
+  var wallClock: UInt64 { clock.wallMicroseconds(scheduler.now) }
 
   func schedule(at time: Instant, _ work: @escaping () -> Void) {
     scheduler.schedule(at: max(clock.simulationTime(time), scheduler.now), work)

@@ -12,11 +12,15 @@ struct HostFleet {
   let nemesis: HostNemesis
   let exclusivity: ExclusivityObserver
   let reachability: ReachabilityObserver
+  var elections: ElectionObserver
+  /// Whether the operator has requested that the first elected address need a quorum again.
+  var isLeavingMode = false
   /// When each address last had two holders.
   var overlappedAt = SortedMap<IPAddress, Instant>()
 
   init(_ hosts: [SimulatedHost], on segment: SimulatedSegment, _ random: SeededRandom) {
     (self.hosts, self.segment) = (hosts, segment)
+    elections = ElectionObserver(hosts)
     nemesis = HostNemesis(hosts, random)
     exclusivity = ExclusivityObserver(hosts, on: segment)
     reachability = ReachabilityObserver(hosts, on: segment)

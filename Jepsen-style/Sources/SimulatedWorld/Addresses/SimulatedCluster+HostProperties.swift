@@ -18,6 +18,7 @@ extension SimulatedCluster {
       fleet?.reachability.sample(nodes.flatMap(statusClaims), at: now) {
         nodes[$0].process?.replica.definition(of: $1)
       }
+      observeElections()
       scheduleObservation()
     }
   }
@@ -35,7 +36,8 @@ extension SimulatedCluster {
     }
     guard parameters.services > 0 else { return claims }
     for address in process.replica.heldServiceAddresses
-    where serviceAddresses.contains(where: { $0.address == address })
+    where (serviceAddresses + parameters.electedAddresses).contains(where: { $0.address == address }
+    )
       && process.replica.isServing(address)
     {
       claims.append(StatusClaim(.ready, address, host: node.nodeIndex))

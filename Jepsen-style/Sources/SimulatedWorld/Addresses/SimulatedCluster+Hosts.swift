@@ -16,11 +16,16 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
   func addHosts(_ random: inout SeededRandom) {
     guard parameters.hasGuards else { return }
     let segment = SimulatedSegment(losesProbes: random.chance(3, in: 4))
-    let needsNFTables = serviceAddresses.contains { !$0.options.balancers.isEmpty }
+    let (elected, all) = (
+      parameters.electedAddresses, serviceAddresses + parameters.electedAddresses
+    )
+    segment.elected = elected.flatMap(\.addresses)
+    if !elected.isEmpty { segment.heartbeatLossPercent = [0, 5, 20].pick(&random) }
+    let needsNFTables = all.contains { !$0.options.balancers.isEmpty }
     for node in nodes where !isWitness(node) {
       let host = SimulatedHost(
         index: node.nodeIndex, hasNFTables: needsNFTables || random.chance(7, in: 8),
-        for: serviceAddresses, on: segment,
+        for: all, on: segment,
         HostContext("\(node.id)", clock: node.clock, scheduler: self, random: random.split()))
       (node.host, host.delegate, host.stallsClaims) = (host, self, parameters.faultEvery != nil)
       if era.number == 1, node.nodeIndex < parameters.nodes, random.chance(1, in: 3) {
@@ -29,6 +34,7 @@ extension SimulatedCluster: HostScheduler, SimulatedHostDelegate {
     }
     let fleet = HostFleet(nodes.compactMap(\.host), on: segment, random.split())
     self.fleet = fleet
+    fleet.exclusivity.elected = segment.elected
     fleet.exclusivity.toleratesOverlaps = !isClockDriftBounded
     fleet.exclusivity.onOverlap = { [unowned self] in self.fleet?.overlappedAt[$0] = now }
     fleet.exclusivity.areReportsTimely =

@@ -23,6 +23,7 @@ extension SimulatedCluster {
   func runOperatorAction() {
     schedule(.operator, in: clientRandom.span(from: .milliseconds(50), to: .seconds(1)))
     guard let leader, let table = leader.process?.replica.state.store.services else { return }
+    if operateElectedAddresses(table) { return }
     let missing = serviceAddresses.filter { table.entries[$0.address] == nil }
     guard missing.isEmpty, isSafetyPhase else {
       for service in missing { change(.define(service)) }
@@ -76,9 +77,11 @@ extension SimulatedCluster {
     _ = sendOperatorRequest(leader, .write(Command(.service(operation)).encoded()[...]))
   }
 
-  private func toggleHealth(of address: IPAddress, at node: SimulatedNode) {
+  func toggleHealth(of address: IPAddress, at node: SimulatedNode) {
     guard let programs = node.host?.programs,
-      let probe = serviceAddresses.first(where: { $0.address == address })?.check?.probe
+      let probe = (serviceAddresses + parameters.electedAddresses).first(where: {
+        $0.address == address
+      })?.check?.probe
     else { return }
     let fails = !programs.failingChecks.contains(probe)
     note("!!", "the check of \(address) on \(node.id) \(fails ? "fails" : "passes")")
@@ -143,7 +146,7 @@ extension SimulatedCluster {
       return false
     }
     let servers = nodes.count { canServe($0.id) }
-    guard areHostsHealthy else { return false }
+    guard areHostsHealthy, servers == 0 || areElectionsSettled(table) else { return false }
     return serviceAddresses.allSatisfy { service in
       guard let entry = table.entries[service.address] else { return false }
       // If no node can hold addresses, there is nothing to wait for.

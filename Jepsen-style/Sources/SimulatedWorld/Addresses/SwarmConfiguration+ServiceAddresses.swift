@@ -28,6 +28,23 @@ extension SwarmConfiguration {
     }
   }
 
+  /// The addresses that need no quorum: one with a hook, and a group with a load balancer.
+  var electedAddresses: [ServiceAddress] {
+    guard electsHolders, services > 0 else { return [] }
+    var (front, balanced) = (
+      ServiceAddress(Self.address(131, .v4), name: "edge", policy: .spread),
+      ServiceAddress(Self.address(132, .v6), name: "edge", policy: .spread)
+    )
+    (front.check, front.hook) = (serviceAddresses[1].check, "hook")
+    front.check?.probe = .program("check-edge")
+    var balancer = LoadBalancerConfig(on: balanced.address, port: 80, isUDP: false)
+    balancer.check = "tcp"
+    balancer.backends = Self.backends([201, 202], for: balancer, .v6)
+    (balanced.options.balancers, balanced.options.group) = ([balancer], [Self.address(133, .v4)])
+    (front.options.isQuorumOptional, balanced.options.isQuorumOptional) = (true, true)
+    return [front, balanced]
+  }
+
   private func addOptions(to service: inout ServiceAddress, _ number: Int) {
     switch number {
     case 0:

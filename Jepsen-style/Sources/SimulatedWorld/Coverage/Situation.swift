@@ -29,6 +29,7 @@ package enum Situation: String, CaseIterable, Sendable {
   case vipClaimed, serviceAddressClaimed, unitStarted, hookFailed, hostFault, moveInterrupted
   case flappingCheckIgnored, hostsAtRest, redefinitionAtRest, stopHandedOver, standbyTookOver
   case connectionKept, pinRequested, pinMetOutage, pinKept, forcedPinAdopted, pinnedHostRebooted
+  case modeLeft, electionOutlivedQuorum, partitionHadTwoHolders
   case silentFaultFound
 
   // Disasters.
@@ -121,6 +122,9 @@ package enum Situation: String, CaseIterable, Sendable {
     .connectionKept: "A balanced connection survives a failover.",
     .pinRequested: "The operator pins an address under faults.",
     .pinMetOutage: "A pinned address serves while the cluster has no quorum.",
+    .modeLeft: "Every host confirms that an address needs a quorum again.",
+    .electionOutlivedQuorum: "An address fails over without a quorum, and stays when that returns.",
+    .partitionHadTwoHolders: "Both sides of a partition hold an address that needs no quorum.",
     .pinKept: "A pin serves through an outage, the quorum's return and its own end.",
     .forcedPinAdopted: "The returning quorum adopts a forced pin.",
     .pinnedHostRebooted: "A pinned host reboots during an outage.",

@@ -35,6 +35,8 @@ struct NodeClock: HostClock {
     return guess
   }
 
+  func wallMicroseconds(_ now: Instant) -> UInt64 { wall(now).milliseconds * 1000 }
+
   func wall(_ now: Instant) -> LogTime {
     let time = Int64(now.nanoseconds / 1_000_000) + wallOffset
     return LogTime(milliseconds: UInt64(max(0, time)))

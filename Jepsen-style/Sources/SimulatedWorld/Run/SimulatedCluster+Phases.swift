@@ -22,6 +22,7 @@ extension SimulatedCluster {
     isSafetyPhase = false
     safetyEnded = now
     fleet?.nemesis.stop()
+    fleet?.segment.heartbeatLossPercent = 0
     fleet?.exclusivity.areReportsTimely = false
     try awaitRewrites()
   }
@@ -114,6 +115,11 @@ extension SimulatedCluster {
   }
 
   private func examineHosts() throws(SimulationViolation) {
+    if parameters.electsHolders, isClockDriftBounded, clientRandom.chance(1, in: 2) {
+      var quorum = try healAllHosts()
+      try checkElectionsOutliveQuorum()
+      return try requireServiceAddressesSettled(of: &quorum)
+    }
     if parameters.pinsAddresses { return try checkPins() }
     var quorum = try healAllHosts()
     try checkHostsAtRest()

@@ -29,6 +29,7 @@ package struct AddressSummary: Hashable, Sendable {
     switch state {
     case .down: .addressDown
     case .unknown: .addressUnknown
+    case .serving where problem.hasSuffix(StatusPhrase.withoutQuorum): .addressWithoutQuorum
     case .serving: problem.isEmpty ? nil : .addressNoFailover
     }
   }

@@ -68,6 +68,7 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
   case backendsDown = "backends_down"
   case addressNoFailover = "address_no_failover"
   case addressPinned = "address_pinned"
+  case addressWithoutQuorum = "address_without_quorum"
   case addressesDisabled = "addresses_disabled"
   case drained
   case twoVoters = "two_voters"
@@ -138,6 +139,7 @@ package enum HealthCode: String, CaseIterable, Comparable, Sendable {
     case .addressAtRisk: "correct that on the node's host; kvctl address ls has the details"
     case .backendsDown: "see kvctl balancer ls"
     case .addressPinned: "run kvctl address unpin once the cluster has a quorum"
+    case .addressWithoutQuorum: "restore the holder's contact with a majority of the voters"
     case .pinRejected: "check the service's data on both hosts"
     case .duplicateNode: "stop the copy"
     case .settingsDiffer: "give every voter the same value"

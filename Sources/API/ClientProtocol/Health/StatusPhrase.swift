@@ -5,6 +5,8 @@ package enum StatusPhrase {
   package static let superseded = "is superseded by recovery"
   package static let corruptLog = "has a corrupt log"
   package static let copy = "is a restored copy, and has disabled:"
+  /// Follows "is held by node N" in an address's problem.
+  package static let withoutQuorum = "without a quorum"
   /// The message of a restored copy that has nothing to disable. It is not reported as a problem.
   package static let copyWithNothingDisabled = "\(copy) nothing so far"
 

@@ -35,12 +35,11 @@ extension RequestContext {
     }
   }
 
-  /// Pins or releases an address on this node, which must have no quorum.
-  package func forcePin(
-    _ name: String, isPinned: Bool,
-    _ completion: @escaping Completion<IPAddress>
+  /// Pins, takes or releases an address on this node, without a quorum.
+  package func changeHost(
+    _ request: ServiceAddressRequest, _ completion: @escaping Completion<IPAddress>
   ) {
-    submit(.services(.forcePin(name, isPinned)), as: caller) { reply in
+    submit(.services(request), as: caller) { reply in
       guard case .services(.forced(let address)) = reply.body else {
         return completion(.failure(reply.body.failure))
       }

@@ -25,6 +25,9 @@ struct AuditedAction {
     case .services(.forcePin(let name, let isPinned)):
       (action, isChange) = ("change addresses", true)
       detail = "\(isPinned ? "pin" : "unpin") \(name) without a quorum"
+    case .services(.take(let name, let isTaken)):
+      (action, isChange) = ("change addresses", true)
+      detail = "\(isTaken ? "take" : "release") \(name) on this host"
     case .clusterStatus, .membership, .services: break
     case .transferLeadership(let target):
       (action, isChange) = ("move the leadership", true)

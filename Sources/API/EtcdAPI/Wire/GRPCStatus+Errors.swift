@@ -151,7 +151,7 @@ extension GRPCStatus {
       .tooManySessions, .leaseNotFound, .lockLost, .leaseExists,
       .notANumber, .numberTooLarge, .keyReused, .settled, .tooManyOperations,
       .serviceNotFound, .tooManyServices, .serviceConflict, .addressChangedOrReleasing,
-      .notSignedIn,
+      .notSignedIn, .serviceNeedsNoQuorum,
       .signInAgain, .forbidden, .servicePinned, .serviceUnsettled, .comparesTooMuch, .quotaExceeded,
       .tooManyQuotas:
       self.init(ClientError(rejection))

@@ -20,7 +20,7 @@ export function showAddresses(state) {
 function row(service, { status, services, servicesError, isStale }) {
   const { address, holder, nodes, definition = {}, condition: { standbys } } = service;
   const { level, label, reports } = serviceHealth(service, services);
-  const isOutdated = isStale || Boolean(servicesError);
+  const isOutdated = isStale || Boolean(servicesError) && !service.without_quorum;
   const targets = status.nodes.map((node) => node.id)
     .filter((id) => id !== holder && !isWitness(id) && (!nodes.length || nodes.includes(id)));
   return make(
@@ -33,6 +33,7 @@ function row(service, { status, services, servicesError, isStale }) {
     cell(
       "Holder", holder ? `node ${holder}` : "none",
       service.pin && make("small", {}, `${PIN_LABELS[service.pin] ?? "pinned"}: no failover`),
+      service.without_quorum && make("small", {}, "without a quorum"),
       holder && make("small", {}, `since ${timestamp(service.since_ms)}`)),
     cell("Policy", service.policy),
     cell(

@@ -33,6 +33,7 @@ export function serviceHealth(service, services) {
   const isDegraded = failed > 0 || cluster.status.health.problems
     .some((problem) => problem.address === address && problem.code === "backends_down");
   if (isDegraded) return verdict("warn", "Degraded");
+  if (service.without_quorum) return verdict("warn", "No quorum");
   if (service.pin) return verdict("warn", "Pinned");
   if (condition.problem) return verdict("warn", "No standby");
   return moving ? verdict("accent", "Moving") : verdict("good", "Healthy");

@@ -47,7 +47,18 @@ export function trackCluster(onChange) {
   const refreshServices = throttled(async () => {
     await get("v1/addresses").then(
       (services) => Object.assign(state, { services, servicesError: null }),
-      (error) => { state.servicesError = error.message; });
+      async (error) => {
+        // Without a leader, this node still knows who holds the addresses that need no quorum.
+        const local = await get("v1/status/addresses").catch(() => null);
+        const held = local?.addresses.filter((one) => one.without_quorum) ?? [];
+        const others = (state.services ?? local)?.addresses
+          .filter(({ address }) => !held.some((one) => one.address === address))
+          .map((one) => ({ ...one, without_quorum: false }));
+        if (state.services || held.length) {
+          state.services = { nodes: [], ...state.services, addresses: [...held, ...others] };
+        }
+        state.servicesError = error.message;
+      });
     publish();
   });
   const refreshClaims = throttled(async () => {

@@ -4,9 +4,9 @@ internal import JSONText
 internal import NetworkTypes
 internal import RaftTypes
 
-/// Routes that keep a service address on one host without a quorum.
+/// Routes that keep a service address on a host without a quorum.
 enum AddressPinRoutes {
-  static let all = [pin, unpin, forcePin, forceUnpin]
+  static let all = [pin, unpin, forcePin, forceUnpin, take, release]
 
   private static let pin = Route(
     .post, "/v1/addresses/{address}/pin",
@@ -27,12 +27,22 @@ enum AddressPinRoutes {
   static let forcePin = Route(
     .post, "/v1/addresses/{address}/force-pin",
     "pins it on this node without a quorum; all other hosts must be off", for: .root
-  ) { request, limits throws(ClientError) in try force(isPinned: true, request, limits) }
+  ) { request, limits throws(ClientError) in try onHost(request, limits) { .forcePin($0, true) } }
 
   static let forceUnpin = Route(
     .post, "/v1/addresses/{address}/force-unpin",
     "releases this node's pinned address without a quorum", for: .root
-  ) { request, limits throws(ClientError) in try force(isPinned: false, request, limits) }
+  ) { request, limits throws(ClientError) in try onHost(request, limits) { .forcePin($0, false) } }
+
+  static let take = Route(
+    .post, "/v1/addresses/{address}/take",
+    "moves an address whose `quorum` is `optional` to this node; needs no leader", for: .root
+  ) { request, limits throws(ClientError) in try onHost(request, limits) { .take($0, true) } }
+
+  static let release = Route(
+    .post, "/v1/addresses/{address}/release",
+    "makes this node give such an address up; needs no leader", for: .root
+  ) { request, limits throws(ClientError) in try onHost(request, limits) { .take($0, false) } }
 
   private static func commit(_ change: AddressPinChange, _ request: Request, _ limits: Limits)
     throws(ClientError) -> Route.Action
@@ -45,12 +55,12 @@ enum AddressPinRoutes {
     }
   }
 
-  private static func force(isPinned: Bool, _ request: Request, _ limits: Limits)
-    throws(ClientError) -> Route.Action
-  {
-    let name = try request.addressOrName()
+  private static func onHost(
+    _ request: Request, _ limits: Limits, _ change: (String) -> ServiceAddressRequest
+  ) throws(ClientError) -> Route.Action {
+    let change = change(try request.addressOrName())
     return try request.serve(limits) {
-      $0.forcePin(name, isPinned: isPinned, $1)
+      $0.changeHost(change, $1)
     } render: { _, response in
       response.json.beginObject()
       response.json.member("done", true)

@@ -17,7 +17,7 @@ enum Routes {
   static let openToRootCertificate = [
     NodeRoutes.status, RecoveryEpochRoutes.list, RecoveryEpochRoutes.dismiss,
     AddressPinRoutes.forcePin, AddressPinRoutes.forceUnpin, ServiceAddressRoutes.localList,
-    NodeRoutes.hostChecks, ClusterRoutes.cluster,
+    AddressPinRoutes.take, AddressPinRoutes.release, NodeRoutes.hostChecks, ClusterRoutes.cluster,
   ]
 
   /// Routes that stay available while a restarted node replays its log. During the replay, callers

@@ -177,6 +177,13 @@ extension JSONWriter {
     member(
       "moving", entry.isLeaving || entry.requestedHolder != nil || entry.hold?.isRevoked == true)
     if let pin = status.pin { member("pin", pin.rawValue) }
+    if let roster = entry.roster {
+      member("without_quorum", status.isWithoutQuorum)
+      name("hosts")
+      beginArray()
+      for node in roster.nodes { value(node.number) }
+      endArray()
+    }
     member("may_fail", status.mayFail)
     write(status.condition)
     if let downtime = entry.hold?.downtime { member("downtime_ms", downtime.milliseconds) }

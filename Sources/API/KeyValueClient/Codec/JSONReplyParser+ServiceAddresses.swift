@@ -33,6 +33,11 @@ extension JSONReplyParser {
       case "since_ms": entry.since = try optionalNumber(&scanner).map { LogTime(milliseconds: $0) }
       case "reason": entry.reason = try optionalText(&scanner).flatMap(AssignmentReason.init)
       case "pin": entry.pin = AddressPinState(rawValue: try scanner.readString()) ?? .unconfirmed
+      case "without_quorum": entry.isHeldWithoutQuorum = try scanner.readBool()
+      case "hosts":
+        entry.hosts = try array(&scanner) { scanner throws(JSONError) in
+          NodeID(try scanner.readUInt64())
+        }
       case "moving": entry.isMoving = try scanner.readBool()
       case "condition": entry.condition = try addressCondition(&scanner)
       case "downtime_ms": entry.downtime = .milliseconds(try scanner.readUInt64())

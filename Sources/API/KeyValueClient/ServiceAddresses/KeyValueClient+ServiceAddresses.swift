@@ -141,9 +141,21 @@ extension KeyValueClient {
     try await sendToOnlyNode(Self.path(address: address) + "/force-unpin")
   }
 
+  /// Moves an address whose quorum is optional to the node at the client's only endpoint. This
+  /// needs no leader.
+  public func takeServiceAddress(_ address: String) async throws(ClientError) {
+    try await sendToOnlyNode(Self.path(address: address) + "/take")
+  }
+
+  /// Makes the node at the client's only endpoint give up an address whose quorum is optional. It
+  /// takes the address again only on request, or after another node has held it.
+  public func releaseServiceAddress(_ address: String) async throws(ClientError) {
+    try await sendToOnlyNode(Self.path(address: address) + "/release")
+  }
+
   private func sendToOnlyNode(_ path: String) async throws(ClientError) {
     guard configuration.endpoints.count == 1 else {
-      throw .badRequest("a forced pin concerns one host: specify only that node's endpoint")
+      throw .badRequest("this request concerns one host: specify only that node's endpoint")
     }
     var request = HTTPRequest(.post, path)
     request.isSlow = true

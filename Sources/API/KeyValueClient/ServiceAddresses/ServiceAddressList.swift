@@ -31,6 +31,10 @@ public struct ServiceAddressList: Hashable, Sendable {
     public internal(set) var downtime: Duration?
     /// Nil unless the address is pinned to its holder.
     public internal(set) var pin: AddressPinState?
+    /// Whether the holder has no contact with a leader, as far as the responding node can see.
+    public internal(set) var isHeldWithoutQuorum = false
+    /// The nodes whose hosts may take the address without a quorum.
+    public internal(set) var hosts: [NodeID] = []
     /// Whether a move or a removal is in progress.
     public internal(set) var isMoving = false
     /// How many more nodes can fail before none is left to hold the address.
@@ -66,6 +70,8 @@ public struct ServiceAddressList: Hashable, Sendable {
     /// current leader.
     public internal(set) var sinceLastReport: Duration?
     public internal(set) var health: [Health] = []
+
+    package var isReporting: Bool { sinceLastReport.map { $0 < .seconds(2) } == true }
   }
 
   /// A node's health check result for one service address.

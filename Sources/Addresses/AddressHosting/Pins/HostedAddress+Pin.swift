@@ -121,7 +121,9 @@ extension HostedAddress {
   /// The rules for vipguard, or nil if it must keep those that it has. A restarted kvnode knows no
   /// backend to be up, and would otherwise empty the load balancers of a pin.
   mutating func forwardingRules(at now: Instant) -> [PortForwardingRule]? {
-    if isPinned, pinning.isInherited || entry == nil || guarded?.isOutdated == true {
+    if isPinned && (pinning.isInherited || entry == nil || guarded?.isOutdated == true)
+      || election.isActive && entry == nil
+    {
       pinning.backendCheckDeadline = now + Limits.inheritedBackendsTimeout
       return nil
     }
@@ -230,7 +232,9 @@ extension HostedAddress {
       context.report(.service(address, .pinFinished(failure: failure)))
     }
     pinning.results = []
-    guard isPinned || pinning.reported == .absent && pinning.request == nil else { return }
+    guard !election.isActive, !isNodeStopping || !pinning.mayHaveCandidacy,
+      isPinned || pinning.mayHaveCandidacy || pinning.reported == .absent && pinning.request == nil
+    else { return }
     pinning.mark(address, isPinned ? currentMarker : nil, &context)
   }
 
@@ -244,7 +248,9 @@ extension HostedAddress {
           token: pin.isForced ? hold?.token : nil))
     }
     if isPinned || unit?.mayBePinned == true { return .unknown }
-    if pinning.previousHost.isBlocking { return .unknown }
+    if pinning.previousHost.isBlocking || election.isActive || pinning.mayHaveCandidacy {
+      return .unknown
+    }
     if pinning.reported == .absent || hold != nil || addressPin.isForeign { return .absent }
     if guarded?.isOutsideNetworks == true { return pinning.isMarked ? .unknown : .absent }
     // An earlier kvnode may have crashed while the unit of a released pin was stopping.

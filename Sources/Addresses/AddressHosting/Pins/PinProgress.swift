@@ -34,7 +34,14 @@ struct PinProgress: Sendable {
   private(set) var marker: PinMarker?
   private(set) var markerWriteTask: UInt32?
 
-  init(marker: PinMarker?) { self.marker = marker }
+  /// True from the first write of a candidacy until another marker has replaced it on disk.
+  private(set) var mayHaveCandidacy: Bool
+  /// When to repeat a failed write or removal of a candidacy.
+  private var rewriteAt: Instant?
+
+  init(marker: PinMarker?) {
+    (self.marker, mayHaveCandidacy) = (marker, marker?.isCandidacy == true)
+  }
 
   var isMarked: Bool { marker != nil }
 
@@ -43,7 +50,10 @@ struct PinProgress: Sendable {
   }
 
   mutating func mark(_ address: IPAddress, _ wanted: PinMarker?, _ context: inout HostingContext) {
-    guard markerWriteTask == nil, marker != wanted else { return }
+    guard markerWriteTask == nil, marker != wanted || context.now >= rewriteAt ?? .distantFuture
+    else { return }
+    rewriteAt = nil
+    mayHaveCandidacy = mayHaveCandidacy || wanted?.isCandidacy == true
     (marker, markerWriteTask) = (wanted, context.start(.markPinned(address, wanted)))
   }
 
@@ -53,6 +63,11 @@ struct PinProgress: Sendable {
     guard case .finished(let id, let failure) = event, id == markerWriteTask else { return }
     markerWriteTask = nil
     context.forget(id)
-    if let failure { context.log(.warning, failure) }
+    guard let failure else {
+      mayHaveCandidacy = marker?.isCandidacy == true
+      return
+    }
+    context.log(.warning, failure)
+    if mayHaveCandidacy { rewriteAt = context.now + Limits.markerRetry }
   }
 }

@@ -17,6 +17,7 @@ struct AddressHooks: Sendable {
   /// Whether an inherited pin has no record of its hook, and so still needs `addressClaimed`.
   private(set) var isClaimDeferred = false
   private var running: (id: UInt32, action: AddressHookScheduler.Action, hook: AssignmentHook)?
+  private var runsWithoutDisk = false
   private var finder: PeriodicTask?
   /// Why the hook cannot run on this host.
   private(set) var setupFailure: String?
@@ -26,6 +27,7 @@ struct AddressHooks: Sendable {
     (claimed, isReleaseDue) = (unreleased, unreleased != nil)
     hasClaimSucceeded = unreleased?.hasSucceeded == true
     claimed?.hasSucceeded = nil
+    claimed?.runsWithoutDisk = nil
   }
 
   /// Nil if nothing is wrong.
@@ -45,6 +47,7 @@ struct AddressHooks: Sendable {
 
   mutating func configure(_ service: ServiceAddress?, _ context: inout HostingContext) {
     if let service { schedule.configure(service.options, at: context.now) }
+    runsWithoutDisk = service?.options.isQuorumOptional ?? runsWithoutDisk
     let task = service?.hook.map(HostTask.findHook)
     guard task != finder?.task else { return }
     finder?.cancel(&context)
@@ -76,8 +79,13 @@ struct AddressHooks: Sendable {
     guard let hook = marker.assignment else { return }
     wanted = hook
     schedule.claimed(hook.fencingToken)
+    resumeClaim(at: now)
+  }
+
+  /// Keeps the result of an earlier kvnode's `claim`, if that was for the hold that goes on.
+  mutating func resumeClaim(at now: Instant) {
     // If these differ, this hook's `claim` never ran: an earlier assignment's hooks were running.
-    guard claimed == hook else { return }
+    guard let hook = wanted, claimed == hook else { return }
     isReleaseDue = false
     let failure = hasClaimSucceeded ? nil : "the claim hook had not succeeded when kvnode stopped"
     schedule.finished(hook.fencingToken, failure: failure, at: now)
@@ -106,7 +114,9 @@ struct AddressHooks: Sendable {
     _ action: AddressHookScheduler.Action, _ hook: AssignmentHook, _ context: inout HostingContext
   ) {
     if action == .claim { hasClaimSucceeded = false }
-    running = (context.start(.hook(action, hook)), action, hook)
+    var task = hook
+    if runsWithoutDisk { task.runsWithoutDisk = true }
+    running = (context.start(.hook(action, task)), action, hook)
   }
 
   mutating func handle(_ event: HostingEvent, _ context: inout HostingContext) {

@@ -33,6 +33,8 @@ struct GuardedAddresses: Sendable {
   /// Set if an initial address is outside the allowed networks. The channel then stays closed.
   private let violation: String?
   private var forwarding: [PortForwardingRule] = []
+  /// Whether vipguard may still have an earlier process's rules in place of `forwarding`.
+  private var isForwardingInherited = false
   /// When vipguard was told that there is a load balancer. Older observations do not cover it.
   private var forwardingSince = Instant(nanoseconds: 0)
 
@@ -131,9 +133,9 @@ struct GuardedAddresses: Sendable {
     }
     if conflicts.takeDueProbe(at: context.now) { channel.send(.detect, &context) }
     if wanted.violation == nil { channel.update(to: wanted.hello, &context) }
-    if let rules, forwarding != rules, channel.pendingUpdate == nil {
+    if let rules, forwarding != rules || isForwardingInherited, channel.pendingUpdate == nil {
       if forwarding.isEmpty { forwardingSince = context.now }
-      forwarding = rules
+      (forwarding, isForwardingInherited) = (rules, false)
       channel.send(.forward(rules), &context)
     }
     return change
@@ -145,6 +147,7 @@ struct GuardedAddresses: Sendable {
     let wasReady = channel.isReady
     let change = channel.handle(event, &context)
     if !wasReady, let record = channel.pin.record { forwarding = record.forwarding }
+    if !wasReady { isForwardingInherited = channel.election.view != nil }
     if case .detected(let host) = change {
       rejectedAddress = nil
       conflicts.detected(host, at: context.now)

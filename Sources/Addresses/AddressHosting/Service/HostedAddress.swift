@@ -42,6 +42,7 @@ struct HostedAddress: Sendable {
   var hooks: AddressHooks
   var hold: Hold?
   var pinning: PinProgress
+  var election = ElectionProgress()
   /// The latest pin that was forced on this host with a fencing token.
   var forcedPin: (term: Term, token: UInt64)?
   /// A failure to claim the address or run its unit, which no check can clear. It is reported as
@@ -50,7 +51,7 @@ struct HostedAddress: Sendable {
   private var transientRejections = 0
   private var reconciledAt = Instant(nanoseconds: 0)
   private var reportedHealth: ServiceHealth?
-  private var isNodeStopping = false
+  private(set) var isNodeStopping = false
   private var releaseNoticeDeadline = Instant(nanoseconds: 0)
 
   init(
@@ -62,7 +63,10 @@ struct HostedAddress: Sendable {
     hooks = AddressHooks(firstRetry: settings.firstHookRetry, unreleased: unreleased)
     pinning = PinProgress(marker: marker)
     probe = AddressProbe(address)
-    if marker != nil { guarded = GuardedAddresses(placeholder, settings) }
+    election.inherited = marker?.entry(of: settings.node)?.service
+    election.highestToken = marker?.entry(of: settings.node)?.hold?.token ?? 0
+    election.isActive = marker?.isCandidacy == true
+    if marker != nil { guarded = GuardedAddresses(election.inherited ?? placeholder, settings) }
   }
 
   func isFinished(at now: Instant) -> Bool {
@@ -79,6 +83,7 @@ struct HostedAddress: Sendable {
       (penalty, reportedHealth) = (nil, nil)
       hooks.configure(new?.service, &context)
     }
+    let configured = election.inherited.take() ?? old
     guard let new else { return }
     let service = new.service
     if old == nil, pinning.reported != .unknown {
@@ -88,8 +93,8 @@ struct HostedAddress: Sendable {
     unit?.configure(service.options.unit, at: address, settings)
     guard !isPinned else { return }
     // A new unit also needs a new channel, because the old one has a release notice.
-    if old == nil || service.interface != old?.interface
-      || service.options.unit?.name != old?.options.unit?.name
+    if configured == nil || service.interface != configured?.interface
+      || service.options.unit?.name != configured?.options.unit?.name
     {
       replaceChannel(for: service, &context)
     }
@@ -123,7 +128,9 @@ struct HostedAddress: Sendable {
   }
 
   mutating func perform(_ action: AddressLeaseAction, _ context: inout HostingContext) {
+    if election.isActive, followSublease(action, &context) { return }
     switch action {
+    case .election(let input): handle(input)
     case .claim(let number, let until): claim(Term(number), until: until, &context)
     case .renew(let number, let until):
       guarded?.channel.renew(Term(number), until: until, &context)
@@ -178,7 +185,9 @@ struct HostedAddress: Sendable {
   /// Registers the release notice that vipguard sends to the peers if kvnode dies. An address with
   /// a systemd unit gets none, because vipguard cannot confirm that the unit has stopped.
   func registerNotice(_ context: inout HostingContext) {
-    guard let hold, !hold.isPinned, pinning.request?.isForced != true, unit == nil else { return }
+    guard let hold, !hold.isPinned, pinning.request?.isForced != true, unit == nil,
+      !election.isActive
+    else { return }
     guarded?.channel.register(.assignment(hold.term.number), &context)
   }
 
@@ -205,6 +214,8 @@ struct HostedAddress: Sendable {
     balancers.handle(event, &context)
     hooks.handle(event, &context)
     pinning.handle(event, &context)
+    // The next event may already concern an ordinary lease.
+    observeElection(&context)
   }
 
   private func isAwaitingHandover(at now: Instant) -> Bool {
@@ -213,6 +224,7 @@ struct HostedAddress: Sendable {
   }
 
   private mutating func apply(_ change: GuardClient.Change, _ context: inout HostingContext) {
+    guard !election.isActive else { return }
     switch change {
     case .claimed(let term):
       guard !isNodeStopping, let service = hold?.service, let until = guarded?.channel.leaseEnd
@@ -268,6 +280,7 @@ struct HostedAddress: Sendable {
     reconciledAt = now
     if let until = penalty?.until, now >= until { penalty = nil }
     observePin(&context)
+    observeElection(&context)
     reconcileBalancers(&context)
     let rules = forwardingRules(at: now)
     if let change = guarded?.reconcile(forwarding: rules, &context) {
@@ -295,13 +308,18 @@ struct HostedAddress: Sendable {
       context.report(.service(address, .health(health)))
     }
     if let end { context.report(.service(address, end)) }
+    if !isNodeStopping, election.isActive || entry?.roster != nil {
+      advanceElection(reportedHealth, &context)
+      reportPin(&context)
+    }
     nextDeadline = min(
       min(
         guarded?.nextDeadline(after: now) ?? .distantFuture, check.nextDeadline,
         balancers.nextDeadline),
       min(unit?.nextDeadline(after: now) ?? .distantFuture, hooks.nextDeadline, probe.nextDeadline),
       min(penalty?.until ?? .distantFuture, releaseNoticeDeadline.ifAfter(now)),
-      hold?.drainEnd?.ifAfter(now) ?? .distantFuture, pinning.request?.deadline ?? .distantFuture)
+      hold?.drainEnd?.ifAfter(now) ?? .distantFuture, pinning.request?.deadline ?? .distantFuture,
+      election.stopDeadline?.ifAfter(now) ?? .distantFuture)
   }
 
   private mutating func reconcileBalancers(_ context: inout HostingContext) {
@@ -356,7 +374,7 @@ struct HostedAddress: Sendable {
   }
 
   private mutating func replaceOutdatedParts(_ context: inout HostingContext) {
-    if entry == nil, !isAwaitingPinReport { closeChannel(&context) }
+    if entry == nil, !isAwaitingPinReport, !election.isActive { closeChannel(&context) }
     if let service = entry?.service, guarded?.isOutdated == true {
       replaceChannel(for: service, &context)
       updateConflictDetector(at: context.now)
@@ -371,6 +389,7 @@ struct HostedAddress: Sendable {
   /// Releases the address when the node stops. The replica can no longer report the release, so
   /// this stops the unit and then closes the channel, which makes vipguard send the release notice.
   private mutating func shutDown(_ context: inout HostingContext) {
+    guard !election.isActive else { return leaveElection(&context) }
     guard !isPinned, !isAwaitingPinReport else { return leavePin(&context) }
     unit?.stop(&context)
     guard unit?.isPastKillDeadline(at: context.now) != false else { return }
@@ -394,6 +413,7 @@ struct HostedAddress: Sendable {
     summary.add(guarded?.readiness(at: now), ifFalse: .unable)
     summary.add(unit?.readiness(at: now), ifFalse: .unable)
     summary.add(pinning.previousHost.health(of: settings.node))
+    summary.add(election.health)
     if penalty?.health.state == .unable { summary.add(penalty?.health) }
     return summary
   }
@@ -420,7 +440,7 @@ struct HostedAddress: Sendable {
       summary.add(balancing)
     }
     var health = summary.health
-    health.warning = guarded?.traffic(at: now).warning ?? unit?.warning(at: now)
+    health.warning = guarded?.traffic(at: now).warning ?? unit?.warning(at: now) ?? electionWarning
     let isFirst = entry?.hold == nil && entry?.past.isEmpty == true
     health.blocksTakeover = unit?.blocksTakeover(isFirstTakeover: isFirst, at: now) ?? false
     if hold == nil, unit?.mayBePinned == true { health.blocksTakeover = true }

@@ -50,8 +50,9 @@ struct AddressDowntimeTracker: Hashable, Sendable {
         return nil
       }
       pending[address] = nil
-      guard entry.hold?.number == lapse.assignment else { return nil }
-      return .resume(address, lapse.assignment, downtime: served.since(lapse.time))
+      guard let number = entry.hold?.number, number == lapse.assignment || entry.isOnSegment
+      else { return nil }
+      return .resume(address, number, downtime: served.since(lapse.time))
     }
   }
 

@@ -23,7 +23,7 @@ struct CandidateHealthRecord: Hashable, Sendable {
     let isContinuous = isFresh(at: now) && new.runID == report.runID
     let isSame =
       isContinuous && new.released == report.released && new.isLeaving == report.isLeaving
-      && new.pins == report.pins
+      && new.pins == report.pins && new.views == report.views
       && new.health.elementsEqual(report.health) {
         $0.0 == $1.0 && $0.1.state == $1.1.state && $0.1.blocksTakeover == $1.1.blocksTakeover
           && $0.1.servedPorts == $1.1.servedPorts

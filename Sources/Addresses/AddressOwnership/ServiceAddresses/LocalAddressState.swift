@@ -1,5 +1,7 @@
 internal import ClientProtocol
 package import Determinism
+package import NetworkTypes
+package import RaftTypes
 
 /// An operation that the host must perform on one service address (a floating IP). The `UInt64` in
 /// each case identifies the assignment of the address to this node.
@@ -22,6 +24,18 @@ package enum AddressLeaseAction: Hashable, Sendable {
   /// Probe the address from outside, or on its holder only the gateway. The result is a
   /// `PathReport`.
   case probe
+  /// An instruction for an address whose hosts elect the holder.
+  case election(ElectionInput)
+}
+
+/// What the replica contributes to the elections of a host, besides the address table.
+package enum ElectionInput: Hashable, Sendable {
+  /// Whether `pool` and `apart` let this host hold the address beside its others.
+  case admit(Bool)
+  /// An operator's request to take (true) or release (false) the address.
+  case take(Bool)
+  /// The holders that the leader vouches for, of all addresses.
+  case vouch(SortedMap<IPAddress, NodeID>, at: Instant)
 }
 
 /// Tracks whether one service address (a floating IP) is assigned to this node, and whether the

@@ -65,7 +65,7 @@ struct PinArbiter {
   /// Whether the node may keep its host's pin.
   func accepts(_ record: HostPin.Record, on node: NodeID, _ entry: ServiceAddressEntry) -> Bool {
     if entry.hold?.node == node, entry.hold?.pin != nil { return true }
-    guard record.isForced, !entry.isLeaving else { return false }
+    guard record.isForced, !entry.isLeaving, entry.roster == nil else { return false }
     guard let hold = entry.hold, hold.node != node else { return true }
     guard !isRenewed(hold) else { return false }
     guard let committed = hold.pin else { return true }

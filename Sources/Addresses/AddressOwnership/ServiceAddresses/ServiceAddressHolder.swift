@@ -29,6 +29,10 @@ package enum ServiceAddressEvent: Hashable, Sendable {
   case hostPin(HostPin)
   /// Ends a `pin` or `forcePin` action, after the `hostPin` event that shows its effect.
   case pinFinished(failure: String?)
+  /// The state of the election of the holder, or nil if this host takes no part in one.
+  case election(SegmentView?)
+  /// The host was a candidate for this entry when the previous process ended.
+  indirect case recorded(ServiceAddressEntry)
 }
 
 /// Manages the service addresses (floating IPs) assigned to this node. The node sends periodic
@@ -36,7 +40,7 @@ package enum ServiceAddressEvent: Hashable, Sendable {
 /// reports also list the addresses that the node has released.
 ///
 /// Invariant: an address is held for at most one sublease duration, measured from the send time of
-/// the last report that the leader acknowledged, unless it is pinned.
+/// the last report that the leader acknowledged, unless it is pinned or needs no quorum.
 package struct ServiceAddressHolder: Hashable, Sendable {
   private struct KnownAddress: Hashable, Sendable {
     var hasUnit: Bool
@@ -80,6 +84,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   private var laggingSince = Instant.distantFuture
   /// When `reconcile` must run even without an event.
   private var reconcileAt = Instant(nanoseconds: 0)
+  package private(set) var elections = LocalElections()
 
   package init(
     node: NodeID, runID: UInt64, _ times: ServiceAddressTiming, servesAddresses: Bool = true
@@ -98,7 +103,11 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   }
 
   package var isIdle: Bool { states.isEmpty }
-  package var held: [IPAddress] { states.filter { $1.isHolding }.map(\.0) }
+  package var held: [IPAddress] { states.keys.filter(isHeld) }
+
+  private func isHeld(_ address: IPAddress) -> Bool {
+    elections.views[address].map { $0.holder == node } ?? (states[address]?.isHolding == true)
+  }
 
   /// Whether this node holds the address and is healthy for it.
   package func isServing(_ address: IPAddress) -> Bool {
@@ -108,7 +117,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
 
   /// Like `isServing`, whatever the probes show.
   package func isLocallyHealthy(_ address: IPAddress) -> Bool {
-    states[address]?.isHolding == true && health[address]?.state == .healthy
+    isHeld(address) && health[address]?.state == .healthy
   }
 
   package mutating func setPaths(_ verdicts: SortedMap<IPAddress, PathVerdict>, at now: Instant) {
@@ -129,6 +138,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     reconcileAt = now
     let numbers = entries.compactMap { $0.hold?.number }
     released.removeAll { !numbers.contains($0) }
+    elections.update(entries)
     let before = known
     known = SortedMap()
     for entry in entries {
@@ -173,6 +183,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     report.appliedIndex = reportedIndex
     reportedIndex = applied
     report.pins = SortedMap(states.map { ($0, $1.pin.reported) })
+    report.views = elections.views
     if applied.number >= unappliedAssignment ?? 0 { unappliedAssignment = nil }
     let isLagging = unappliedAssignment != nil && now >= laggingSince + Limits.assignmentLag
     for (address, found) in health {
@@ -181,7 +192,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
       current.warning = nil
       // A node that lags behind the log cannot tell which address it was assigned, so it reports
       // every address that it does not hold as failing.
-      if isLagging, current.state == .healthy, states[address]?.isHolding != true {
+      if isLagging, current.state == .healthy, !isHeld(address) {
         (current.state, current.remark) = (.failing, "the node has not caught up with the log")
       }
       report.health[address] = current
@@ -206,7 +217,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     if found.state == .unknown, known[address]?.refused == assignment {
       // The address is known to be down here, so a healthy node is better.
       health.state = .failing
-    } else if found.state == .healthy, !state.isHolding {
+    } else if found.state == .healthy, !isHeld(address) {
       (health.state, health.remark) = (.unknown, "acquiring the address")
     }
     return health
@@ -232,6 +243,7 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     reconcileAt = now
     let until = reportSentAt + times.sublease
     let renewed = SortedMap(allowed.sorted().map { ($0, true) })
+    elections.vouch(for: renewed, at: reportSentAt)
     states.updateAll { _, state in
       if let number = state.number, renewed[number] != nil {
         state.extendLease(number, until: until)
@@ -294,6 +306,10 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     case .pinFinished(let failure):
       _ = states.update(address) { $0.pinFinished(failure: failure, at: now) }
       reportSoon(at: now)
+    case .election(let view):
+      elections.observe(view, of: address)
+      reportSoon(at: now)
+    case .recorded: break
     case .health(let found): return setHealth(found, of: address, at: now)
     }
     reconcileAt = now
@@ -313,7 +329,9 @@ package struct ServiceAddressHolder: Hashable, Sendable {
   /// Returns the actions that the host must perform now.
   package mutating func reconcile(at now: Instant) -> [ServiceAddressAction] {
     guard now >= reconcileAt else { return [] }
-    var actions: [ServiceAddressAction] = []
+    var elections = self.elections
+    var actions = elections.takeActions(isHeld: isHeld)
+    self.elections = elections
     for address in states.keys {
       let action = states.update(address) { $0.reconcile(at: now, leaseDuration: times.sublease) }
       if let action = action ?? nil {

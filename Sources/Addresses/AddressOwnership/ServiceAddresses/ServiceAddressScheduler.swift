@@ -106,6 +106,11 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       {
         rivals[entry.service.address] = .init(node: node, assignment: hold.number)
       }
+      if entry.isOnSegment, let hold = entry.hold, hold.node != node,
+        segments(at: now).isServing(entry)
+      {
+        allowed.append(hold.number)
+      }
       guard let assignment = entry.hold, assignment.node == node, assignment.runID == report.runID,
         !assignment.isRevoked
       else { continue }
@@ -156,6 +161,10 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     PinArbiter(reports: reports, subleases: subleases, now: now)
   }
 
+  private func segments(at now: Instant) -> SegmentArbiter {
+    SegmentArbiter(reports: reports, times: times, now: now)
+  }
+
   /// Whether `decide` could return a new result.
   package func isDue(at now: Instant) -> Bool { hasChanges || now >= nextDeadline }
 
@@ -197,12 +206,56 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       isPinned: pins(at: now).isPinnedOnAnyHost)
     return resumed
       + entries.compactMap { entry in
+        if entry.roster != nil || entry.service.options.isQuorumOptional {
+          let decision = decisions[entry.service.address]
+          if let operation = makeSegmentOperation(decision, entry, cluster, at: now) {
+            return mayPropose(for: entry, at: now) ? propose(operation, entry, at: now) : nil
+          }
+          if entry.isOnSegment { return confirmation(of: entry, at: now) }
+        }
         if let step = pins(at: now).step(for: entry, after: rivals[entry.service.address]) {
           return makeOperation(step, entry, cluster, at: now)
         }
         guard let decision = decisions[entry.service.address] else { return nil }
         return makeOperation(decision, entry, cluster, at: now) ?? confirmation(of: entry, at: now)
       }
+  }
+
+  private mutating func makeSegmentOperation(
+    _ decision: AddressPlacementPlanner.Decision?, _ entry: ServiceAddressEntry,
+    _ cluster: AddressClusterView, at now: Instant
+  ) -> ServiceAddressOperation? {
+    let (address, segments) = (entry.service.address, segments(at: now))
+    // A confirmation changes nothing but the applied index in a report.
+    if entry.roster?.retiring.isEmpty == false {
+      scheduleWakeup(at: now + times.interval, after: now)
+    }
+    if let change = segments.rosterChange(for: entry, cluster) { return .segment(address, change) }
+    guard entry.isOnSegment else { return nil }
+    guard now >= electedAt + times.initialReportWait else {
+      scheduleWakeup(at: electedAt + times.initialReportWait, after: now)
+      return nil
+    }
+    let holder = segments.holder(of: entry)
+    if let change = segments.record(entry, holder) { return .segment(address, change) }
+    if case .assign(let node, let reason) = decision,
+      let change = segments.order(entry, from: holder, to: node, reason)
+    {
+      return .segment(address, change)
+    }
+    guard holder == nil, let hold = entry.hold, !segments.isMoving(entry, from: nil) else {
+      return nil
+    }
+    scheduleWakeup(at: subleases.end(of: hold), after: now)
+    guard now >= subleases.end(of: hold) else { return nil }
+    subleases.close(hold.number)
+    return .pass(address, over: hold.number, next: nil)
+  }
+
+  /// Whether no proposal for the address's current state awaits its outcome.
+  private func mayPropose(for entry: ServiceAddressEntry, at now: Instant) -> Bool {
+    guard let last = proposals[entry.service.address], now < last.until else { return true }
+    return last.assignment != entry.hold?.number || last.isRevoked != entry.hold?.isRevoked ?? false
   }
 
   private mutating func makeOperation(
@@ -270,7 +323,6 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     _ decision: AddressPlacementPlanner.Decision, _ entry: ServiceAddressEntry,
     _ cluster: AddressClusterView, at now: Instant
   ) -> ServiceAddressOperation? {
-    let address = entry.service.address
     var next: ServiceAddressOperation.Assignment?
     switch decision {
     case .stay:
@@ -298,12 +350,7 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
       scheduleWakeup(at: electedAt + times.initialReportWait, after: now)
       return nil
     }
-    if let last = proposals[address], last.assignment == entry.hold?.number,
-      last.isRevoked == entry.hold?.isRevoked ?? false, now < last.until
-    {
-      return nil
-    }
-    guard !awaitsPins(entry, cluster, at: now) else { return nil }
+    guard mayPropose(for: entry, at: now), !awaitsPins(entry, cluster, at: now) else { return nil }
     return transfer(entry, to: next, cluster, at: now)
   }
 
@@ -425,6 +472,11 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     for entry in entries {
       if let assignment = entry.hold, assignment.pin != nil {
         holders[entry.service.address] = assignment.node
+      } else if entry.isOnSegment {
+        let segments = segments(at: now)
+        let holder = segments.holder(of: entry)
+        holders[entry.service.address] =
+          segments.isMoving(entry, from: holder) ? entry.hold?.node : holder?.node
       } else if let last = proposals[entry.service.address], let next = last.next,
         last.assignment == entry.hold?.number, now < last.until
       {
@@ -486,14 +538,21 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
     let evaluator = AddressConditionEvaluator(entries, nodes)
     let lines = entries.map { entry in
+      var entry = entry
+      let holder = entry.isOnSegment ? segments(at: now).holder(of: entry) : nil
+      if let holder, holder.node != entry.hold?.node {
+        entry.show(holder.node, token: holder.token)
+      }
       let condition = evaluator.condition(
-        of: entry, hasEnded: entry.hold.map(hasEnded) ?? false,
-        keepsQuorum: !cluster.essential.contains { $0 == entry.hold?.node },
+        of: entry, hasEnded: !entry.isOnSegment && entry.hold.map(hasEnded) ?? false,
+        keepsQuorum: entry.isOnSegment || !cluster.essential.contains { $0 == entry.hold?.node },
         waits: takeovers.waits(for: entry.service, reports, cluster, at: now))
+      let spare = entry.isOnSegment ? .max : cluster.spareVoters
       var line = ServiceAddressOverview.AddressStatus(
-        entry: entry, mayFail: min(cluster.spareVoters, UInt64(condition.standbys.count)))
+        entry: entry, mayFail: min(spare, UInt64(condition.standbys.count)))
       line.condition = condition
       line.pin = pins(at: now).state(of: entry)
+      if entry.roster != nil { segments(at: now).complete(&line, holder) }
       return line
     }
     return ServiceAddressOverview(lines: lines, candidates: nodes)

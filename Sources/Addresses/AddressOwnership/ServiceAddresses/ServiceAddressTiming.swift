@@ -18,6 +18,10 @@ package struct ServiceAddressTiming: Hashable, Sendable {
 
   /// How often a node reports to the leader.
   package var interval: TimeSpan { sublease / 8 }
+  /// How often the hosts of an address that needs no quorum send heartbeats, while they do.
+  package var heartbeatInterval: TimeSpan { sublease / 12 }
+  /// How old a holder's report may be for the leader to vouch for it.
+  var vouchingAge: TimeSpan { interval * 3 / 2 }
   /// A node that has not reported to the leader for this long gets no new addresses. Its current
   /// addresses are reassigned once their leases expire.
   var reportTimeout: TimeSpan { sublease / 2 }

@@ -38,6 +38,7 @@ struct HookRunner {
       let claim: AssignmentHook? = read(stem)
       var marker: PinMarker = read(name) ?? claim.map { PinMarker(assignment: $0) } ?? .unknown
       marker.assignment?.hasSucceeded = nil
+      marker.assignment?.runsWithoutDisk = nil
       marker.assignment = marker.assignment.flatMap(Self.validated)
       markers[address] = marker
     }
@@ -87,9 +88,21 @@ struct HookRunner {
     let recorded =
       action == .verify
       ? loop.makeSucceededVoidFuture() : record(claim, onlyIfPresent: action == .release)
-    recorded.assumeIsolated().flatMap { execute(action, claim) }.flatMap { failure in
-      updateRecord(of: claim, after: action, hasSucceeded: failure == nil).map { failure }
+    wait(for: recorded, claim).assumeIsolated().flatMap { execute(action, claim) }.flatMap {
+      failure in
+      wait(for: updateRecord(of: claim, after: action, hasSucceeded: failure == nil), claim)
+        .map { failure }
     }.whenSuccess(completion)
+  }
+
+  private func wait(for write: EventLoopFuture<Void>, _ claim: AssignmentHook) -> EventLoopFuture<
+    Void
+  > {
+    guard claim.runsWithoutDisk == true else { return write }
+    let done = loop.makePromise(of: Void.self)
+    write.cascade(to: done)
+    loop.schedule(after: Limits.hookRecordTimeout) { done.succeed() }
+    return done.futureResult
   }
 
   private func updateRecord(
@@ -103,20 +116,26 @@ struct HookRunner {
     return record(succeeded)
   }
 
-  /// The file needs no sync, because a pin ends when the host loses power.
+  /// A pin's file needs no sync, because a pin ends when the host loses power.
   func mark(_ address: IPAddress, _ marker: PinMarker?, completion: @escaping (String?) -> Void) {
     let path = "\(directory)/\(address)\(Self.pinSuffix)"
     NIOThreadPool.singleton.runIfActive(eventLoop: loop) { () -> String? in
-      if let marker {
-        try FileManager.default.createDirectory(
-          atPath: directory, withIntermediateDirectories: true)
-        try JSONEncoder().encode(marker).write(to: URL(filePath: path))
-      } else if unlink(path) != 0, errno != ENOENT {
-        throw IOError(errnoCode: errno, reason: "unlink")
+      guard let marker else {
+        try DurableFile.remove(path)
+        return nil
+      }
+      try DurableFile.makeDirectory(directory, mode: 0o755)
+      let bytes = try JSONEncoder().encode(marker)
+      if marker.isCandidacy {
+        // A check's arguments may be secret.
+        try DurableFile.write(bytes, to: path, mode: 0o600)
+      } else {
+        try bytes.write(to: URL(filePath: path))
       }
       return nil
     }.recover {
       "cannot update \(path): \($0); without that file, kvnode's next start runs the release hook"
+        + (marker?.isCandidacy == true ? ", and waits for a quorum" : "")
     }.assumeIsolated().whenSuccess(completion)
   }
 

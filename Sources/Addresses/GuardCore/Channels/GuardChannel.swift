@@ -1,3 +1,4 @@
+import AddressModel
 import Determinism
 import GuardProtocol
 import NetworkTypes
@@ -7,7 +8,7 @@ import RaftTypes
 final class GuardChannel {
   /// Where a channel's replies go.
   struct Endpoint: Comparable {
-    /// The endpoint of a pinned channel that has no kvnode.
+    /// The endpoint of a channel that has outlived its kvnode.
     static let detached = Endpoint(socket: -1, number: 0)
 
     let socket: GuardSocketID
@@ -53,6 +54,11 @@ final class GuardChannel {
   /// Set only while the addresses are held.
   var update: GroupUpdate?
   var releaseNotice: [UInt8]?
+  /// Set while the hosts elect the holder, so that kvnode neither claims nor renews.
+  var election: SegmentElection?
+  /// kvnode's latest verdict for the election.
+  var fitness = Candidacy.Fitness.unknown
+  var reportedView: SegmentView?
 
   init(_ hello: GuardHello, isVIP: Bool, at endpoint: Endpoint) {
     (self.hello, self.isVIP, self.endpoint) = (hello, isVIP, endpoint)

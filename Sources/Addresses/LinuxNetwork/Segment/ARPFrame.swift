@@ -11,7 +11,7 @@ struct ARPFrame: Equatable {
   static let byteCount = 42
   /// Hardware type Ethernet, protocol IPv4, and their address lengths.
   private static let kind: [UInt8] = [0, 1, 8, 0, 6, 4]
-  private static let broadcast = [UInt8](repeating: 0xff, count: 6)
+  static let broadcast = [UInt8](repeating: 0xff, count: 6)
   private static let zeroMAC = [UInt8](repeating: 0, count: 6)
 
   let operation: Operation

@@ -1,20 +1,25 @@
 package import NetworkTypes
 
-/// ARP and NDP for any number of addresses and interfaces, with one socket per address family.
+/// ARP and NDP for any number of addresses and interfaces, with one socket per address family, and
+/// the heartbeats of addresses that need no quorum.
 package final class NetworkSegments {
   package typealias Frame = (address: IPAddress, by: HardwareAddress)
 
   private let arp: PacketSocket
   private let ndp: PacketSocket
+  private let heartbeats: PacketSocket
+  /// IEEE 802's first EtherType for local use.
+  private static let heartbeatType: UInt16 = 0x88B5
   private let groups = SolicitedNodeGroups()
   private var watched: Set<AddressOnInterface> = []
 
   package init() throws(NetworkError) {
     arp = try PacketSocket(.v4)
     ndp = try PacketSocket(.v6)
+    heartbeats = try PacketSocket(.v4, etherType: Self.heartbeatType, bytes: Limits.heartbeatFrame)
   }
 
-  package var descriptors: [Int32] { [arp.descriptor, ndp.descriptor] }
+  package var descriptors: [Int32] { [arp.descriptor, ndp.descriptor, heartbeats.descriptor] }
 
   /// Sets the addresses that `receive()` reports.
   package func listen(for entries: Set<AddressOnInterface>) throws(NetworkError) {
@@ -82,6 +87,20 @@ package final class NetworkSegments {
     _ address: IPAddress, from hardware: HardwareAddress, on interface: Int32
   ) throws(NetworkError) {
     try socket(for: address).probe(address, from: hardware, on: interface)
+  }
+
+  /// The first call also starts receiving, so that no other host pays for the frames.
+  package func broadcast(heartbeat: [UInt8], from hardware: HardwareAddress, on interface: Int32)
+    throws(NetworkError)
+  {
+    if !heartbeats.isListening { try heartbeats.listen(.all, on: 0) }
+    let header = ARPFrame.broadcast + hardware.bytes + ByteOrder.network(Self.heartbeatType)
+    try heartbeats.send(header + heartbeat, on: interface, "send a heartbeat")
+  }
+
+  package func receiveHeartbeats() throws(NetworkError) -> [(payload: [UInt8], interface: Int32)] {
+    guard heartbeats.isListening else { return [] }
+    return try heartbeats.receive().map { (Array($0.dropFirst(SYNFrame.ethernetBytes)), $1) }
   }
 
   private func socket(for address: IPAddress) -> PacketSocket { address.family == .v4 ? arp : ndp }

@@ -141,6 +141,10 @@ struct PacketFilter: Equatable {
     instructions = program + [Self.accept]
   }
 
+  static let all = Self(instructions: [accept])
+
+  private init(instructions: [Instruction]) { self.instructions = instructions }
+
   private static let accept = Instruction(code: Opcode.returnValue, value: .max)
   private static let reject = Instruction(code: Opcode.returnValue, value: 0)
 

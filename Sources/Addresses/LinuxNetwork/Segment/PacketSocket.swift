@@ -7,11 +7,13 @@ final class PacketSocket {
   let family: IPAddress.Family
   private let etherType: UInt16
   private var filter: PacketFilter?
-  private var buffer = [UInt8](repeating: 0, count: Limits.frame)
+  private var buffer: [UInt8]
 
   /// The socket receives nothing, and costs other traffic nothing, until `listen` is called.
-  init(_ family: IPAddress.Family, etherType: UInt16? = nil) throws(NetworkError) {
-    self.family = family
+  init(_ family: IPAddress.Family, etherType: UInt16? = nil, bytes: Int = Limits.frame)
+    throws(NetworkError)
+  {
+    (self.family, buffer) = (family, [UInt8](repeating: 0, count: bytes))
     self.etherType = etherType ?? (family == .v4 ? ARPFrame.etherType : NDPFrame.etherType)
     descriptor = socket(
       AF_PACKET, Int32(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
@@ -83,7 +85,7 @@ final class PacketSocket {
     for _ in 0..<Limits.maxFramesPerRead {
       var sender = sockaddr()
       var length = socklen_t(MemoryLayout<sockaddr>.size)
-      let count = recvfrom(descriptor, &buffer, Limits.frame, 0, &sender, &length)
+      let count = recvfrom(descriptor, &buffer, buffer.count, 0, &sender, &length)
       guard count >= 0 else {
         let code = errno
         if code == EINTR { continue }

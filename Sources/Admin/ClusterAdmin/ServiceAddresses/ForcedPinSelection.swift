@@ -29,14 +29,17 @@ package enum ForcedPinSelection {
     var responding = status.nodes.filter(\.reachable)
     for (node, probe) in zip(silent, probes) where await probe.value { responding.append(node) }
     // With the policy follow, only the check says which host has the primary.
-    let candidates = known.filter { $0.policy != .follow }.map { ($0.address, $0.nodes) }
+    let candidates = known.filter { $0.policy != .follow && !$0.isHeldWithoutQuorum }.map {
+      ($0.address, $0.nodes)
+    }
     let selected = try select(candidates, on: own, responding: responding)
     for address in known where !selected.contains(address.address) {
       skip(
         "skipping \(address.address): "
           + (address.policy == .follow
             ? "its policy is follow; pin it by name if this host has the primary"
-            : "node \(own.number) may not hold it"))
+            : address.isHeldWithoutQuorum
+              ? "it is held without a quorum" : "node \(own.number) may not hold it"))
     }
     return selected
   }

@@ -84,6 +84,8 @@ package struct KeepalivedTranslation {
       return block.reject("it has no virtual_ipaddress that could be translated")
     }
     var definition = ServiceAddressDefinition(primary.address)
+    // VRRP needs no quorum.
+    definition.quorum = .optional
     let name = (block.use(1) ?? "").map { ServiceAddress.isName("a\($0)") ? $0 : "_" }
     definition.attempt(block) { $0.name = String(name) }
     for source in instances.contains(where: { $0 === block }) ? instances : [block] + instances {

@@ -65,8 +65,9 @@ struct AddressSetCommand: AsyncParsableCommand {
 
   func run() async throws {
     let client = try connection.client(dialer: Dialer())
-    let address = try await AddressArgument.existing(address, in: client).address
-    try await output.report([client.updateServiceAddress(address, edit)], storedIn: client)
+    let found = try await AddressArgument.existing(address, in: client)
+    try await output.report([client.updateServiceAddress(found.address, edit)], storedIn: client)
+    try await client.awaitHosts(of: found, within: connection.timeout)
   }
 
   func edit(_ definition: inout ServiceAddressDefinition) throws {

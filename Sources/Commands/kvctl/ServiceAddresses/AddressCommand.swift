@@ -17,7 +17,8 @@ struct AddressCommand: AsyncParsableCommand {
     subcommands: [
       List.self, AddressAddCommand.self, AddressSetCommand.self, Remove.self, Move.self,
       AddressPinCommand.self, AddressUnpinCommand.self, AddressHistoryCommand.self,
-      AddressEnableCommand.self, AddressTranslateCommand.self,
+      AddressTakeCommand.self, AddressReleaseCommand.self, AddressEnableCommand.self,
+      AddressTranslateCommand.self,
     ], defaultSubcommand: List.self)
 
   static var nameHelp: ArgumentHelp { "IP address, or an unambiguous service or balancer name." }
@@ -85,6 +86,7 @@ struct AddressCommand: AsyncParsableCommand {
             + "balancer rm, or all of them with kvctl address rm \(found.address)", status: .usage)
       }
       try await client.removeServiceAddress(found.address, ifUnknown: .sendAgain)
+      try await client.awaitHosts(of: found, within: connection.timeout)
       try output.print { $0.member("address", found.address) }
     }
   }
@@ -142,6 +144,10 @@ struct AddressHistoryCommand: AsyncParsableCommand {
       evidence that the previous holder served, to this assignment. It omits the time a health \
       check takes to fail and a unit's start-up, and is - if unknown.
 
+      For an address with --quorum optional, WHY is segment if the hosts elected the holder, \
+      no-quorum for a time without a quorum, and second-holder for one with two holders. Those \
+      times come from the hosts' clocks. Without a leader, this prints one node's view, and fails.
+
       Examples:
         kvctl address history 10.0.0.50
         kvctl address history web
@@ -153,7 +159,12 @@ struct AddressHistoryCommand: AsyncParsableCommand {
   @OptionGroup var output: OutputOptions
 
   func run() async throws {
-    let list = try await connection.client(dialer: Dialer()).serviceAddresses()
+    try await connection.client(dialer: Dialer()).withAddressesOrStaleCopy { list, _ in
+      try print(list)
+    }
+  }
+
+  private func print(_ list: ServiceAddressList) throws {
     let service = list.addresses.filter { $0.name == name }
     let found = service.isEmpty ? [try list.address(name)] : service
     try output.print(ServiceAddressList.history(of: found, isWide: width.isWide).lines) { json in

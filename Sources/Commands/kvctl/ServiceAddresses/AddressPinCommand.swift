@@ -70,7 +70,7 @@ struct AddressPinCommand: AsyncParsableCommand {
   }
 
   private func runWithoutQuorum() async throws {
-    let (client, endpoint) = try await connection.clientForForcedPin()
+    let (client, endpoint) = try await connection.clientForOneHost()
     var addresses = address.map { [$0] } ?? []
     if all {
       addresses = try await ForcedPinSelection.addresses(by: client) { Terminal.printError($0) }
@@ -127,24 +127,28 @@ struct AddressPinCommand: AsyncParsableCommand {
 extension ConnectionOptions {
   /// A client for exactly one node, because a retry on another could pin the address twice.
   /// A node on this machine is reached at its own address, since nobody holds the VIP.
-  func clientForForcedPin() async throws(CommandFailure) -> (KeyValueClient, Endpoint) {
+  func clientForOneHost(
+    subject: String = "--force", waiting wait: Duration = Limits.forcedPinTimeout
+  )
+    async throws(CommandFailure) -> (KeyValueClient, Endpoint)
+  {
     let dialer = Dialer()
     let found = try resolver.authenticated(dialer: dialer)
     let local = LocalNodeLocator().nodes(at: found)
-    let deadline = max(timeout.duration, Limits.forcedPinTimeout)
+    let deadline = max(timeout.duration, wait)
     if let node = local.first, local.count == 1 {
       return ((access.rootDialer(for: node) ?? dialer).client(node, within: deadline), node)
     }
     let advice = "run it on that node's host, or specify only its own address with --endpoints"
     guard let endpoint = found.first, found.count == 1 else {
-      throw CommandFailure("--force acts on one node: \(advice)", status: .usage)
+      throw CommandFailure("\(subject) acts on one node: \(advice)", status: .usage)
     }
     // A saved endpoint is usually the VIP, which is down without a quorum. Probe it to fail fast.
     if endpoints == nil {
       let result = await dialer.client(endpoint, within: timeout.duration).probe(endpoint)
       guard !result.isAbsent else {
         throw CommandFailure(
-          "\(endpoint) \(result); --force acts on one node: \(advice)", status: .unavailable)
+          "\(endpoint) \(result); \(subject) acts on one node: \(advice)", status: .unavailable)
       }
     }
     return (dialer.client(endpoint, within: deadline), endpoint)

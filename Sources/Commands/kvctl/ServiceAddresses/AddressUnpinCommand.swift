@@ -11,6 +11,9 @@ struct AddressUnpinCommand: AsyncParsableCommand {
     discussion: """
       Waits up to --timeout for the holder's confirmation. The service is not interrupted.
 
+      --host-is-off also stands in for a host that must confirm that it no longer takes an address \
+      without a quorum.
+
       Examples:
         kvctl address unpin db
         kvctl address unpin db --host-is-off 2
@@ -56,13 +59,32 @@ struct AddressUnpinCommand: AsyncParsableCommand {
   }
 
   private func runWithoutQuorum() async throws {
-    try await connection.clientForForcedPin().0.forceUnpinServiceAddress(address)
+    try await connection.clientForOneHost().0.forceUnpinServiceAddress(address)
+  }
+
+  private func dropFromRoster(_ node: NodeID, _ address: String, _ client: KeyValueClient)
+    async throws
+  {
+    let nodes = try await client.serviceAddresses().nodes
+    guard !nodes.contains(where: { $0.id == node && $0.isReporting }) else {
+      throw CommandFailure("node \(node.number) is reporting to the leader, so its host is not off")
+    }
+    try await client.unpinServiceAddress(address, hostIsOff: node, ifUnknown: .sendAgain)
+    let now = try await client.serviceAddresses().addresses.first { $0.address == address }
+    guard now?.hosts.contains(node) != true else {
+      throw CommandFailure(
+        "node \(node.number) is still meant to hold \(address): first drain or remove the node, "
+          + "leave it out of --nodes, or set --quorum required")
+    }
   }
 
   private func runWithQuorum() async throws {
     let client = try connection.client(dialer: Dialer())
     let found = try await AddressArgument.existing(address, in: client)
     try checkHostIsOff(for: found)
+    if let off = hostIsOff, found.hosts.contains(NodeID(off.number)) {
+      return try await dropFromRoster(NodeID(off.number), found.address, client)
+    }
     try await client.unpinServiceAddress(
       found.address, hostIsOff: hostIsOff.map { NodeID($0.number) }, ifUnknown: .sendAgain)
     let hasEnded = try await ServiceAddressPoller(client, connection.timeout).until { list in

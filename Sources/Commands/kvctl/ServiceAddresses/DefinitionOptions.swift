@@ -16,7 +16,7 @@ enum AddressFields: OptionFields {
 /// The service address settings that `balancer add` and `balancer set` also accept.
 enum BalancerAddressFields: OptionFields {
   typealias Record = ServiceAddressDefinition
-  static func includes(_ key: String) -> Bool { ["source", "nodes"].contains(key) }
+  static func includes(_ key: String) -> Bool { ["source", "nodes", "quorum"].contains(key) }
 }
 
 enum BalancerFields: OptionFields {

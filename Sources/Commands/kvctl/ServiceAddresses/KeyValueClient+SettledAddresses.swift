@@ -1,5 +1,7 @@
 internal import ClientProtocol
+internal import ClusterAdmin
 internal import KeyValueClient
+internal import RaftTypes
 
 extension KeyValueClient {
   /// Passes the list of service addresses and its JSON to `print`. Without a leader, passes a
@@ -14,10 +16,33 @@ extension KeyValueClient {
         Terminal.printError(
           "warning: no leader responds; this is one node's view, and may be stale")
         try print(list, document)
+        // A forced pin is no remedy for these.
+        if list.addresses.allSatisfy(\.isHeldWithoutQuorum), !list.addresses.isEmpty { throw error }
       }
       throw error.withPinAdvice(command: "pin", isForced: false)
     }
     try print(current.0, current.1)
+  }
+
+  /// Waits until the hosts that a change has excluded confirm that they no longer take the address
+  /// without a quorum.
+  func awaitHosts(of old: ServiceAddressList.Address, within timeout: DurationArgument) async throws
+  {
+    var pending = old.hosts
+    guard !pending.isEmpty else { return }
+    let isConfirmed = try await ServiceAddressPoller(self, timeout).until { list in
+      guard let now = list.addresses.first(where: { $0.address == old.address }) else {
+        return true
+      }
+      let isInMode = now.definition?.quorum == .optional && !now.isBeingRemoved
+      pending = now.hosts.filter { !isInMode || !now.nodes.isEmpty && !now.nodes.contains($0) }
+      return pending.isEmpty
+    }
+    guard !isConfirmed, let node = pending.first?.number else { return }
+    throw CommandFailure(
+      "the change is stored, but node \(node) may take \(old.address) without a quorum until it "
+        + "confirms: see kvctl address ls, or, if its host is off for good, run kvctl address "
+        + "unpin \(old.address) --host-is-off \(node)")
   }
 
   /// Lists the service addresses, and retries once if a holder has not reported to the leader. A

@@ -28,7 +28,13 @@ extension KeyValueClient {
     }.map(\.address)
     // The cluster rejects the removal of a pinned holder.
     let hasPin = list.addresses.contains { $0.holder == member && $0.pin != nil }
-    guard !movable.isEmpty, !hasPin else { return false }
+    // Only a member can confirm that it no longer takes addresses without a quorum.
+    let isRunning = list.nodes.contains { $0.id == member && $0.isReporting }
+    func isAwaited(_ one: ServiceAddressList.Address) -> Bool {
+      movable.contains(one.address) && one.holder == member
+        || isRunning && one.hosts.contains(member) && one.holder != member
+    }
+    guard list.addresses.contains(where: isAwaited), !hasPin else { return false }
     let risk = "node \(member.number)'s service addresses may be down until their leases expire"
     do { try await drainMember(member, ifUnknown: .sendAgain) } catch {
       if error.outcome == .notApplied {
@@ -37,7 +43,7 @@ extension KeyValueClient {
       }
     }
     let hasMoved = try? await ServiceAddressPoller(self, timeout).until { list in
-      !list.addresses.contains { movable.contains($0.address) && $0.holder == member }
+      !list.addresses.contains(where: isAwaited)
     }
     if hasMoved != true {
       warn("\(risk), because their move was not confirmed; see kvctl address ls")

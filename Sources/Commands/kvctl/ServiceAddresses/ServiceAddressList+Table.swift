@@ -67,7 +67,8 @@ extension ServiceAddressList {
     let pin = address.pin.map { $0 == .unpinning ? ", unpinning" : ", pinned" } ?? ""
     return [
       address.address, address.name, address.policy?.rawValue ?? "unknown",
-      holder + (address.isMoving ? ", moving" : "") + pin,
+      holder + (address.isMoving ? ", moving" : "") + pin
+        + (address.isHeldWithoutQuorum ? ", no quorum" : ""),
     ]
   }
 
@@ -87,13 +88,15 @@ extension ServiceAddressList {
     for address in addresses {
       var last: LogTime?
       for (node, from, until, reason, downtime) in address.assignments {
-        let gap = last.map { "\(from.milliseconds - min($0, from).milliseconds)" }
+        let gap = (reason == .overlap ? nil : last).map {
+          "\(from.milliseconds - min($0, from).milliseconds)"
+        }
         table.add([
           address.address, "\(node.number)", from.utc, until?.utc ?? "now",
           until.map { age(from: from, to: $0) } ?? "current", gap ?? "", reason?.rawValue ?? "",
           downtime.map { "\($0.milliseconds)ms" } ?? "-",
         ])
-        last = until
+        if reason != .overlap { last = until }
       }
     }
     return table.omitting([isWide ? "FOR" : "UNTIL"])

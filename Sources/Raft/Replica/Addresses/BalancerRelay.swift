@@ -17,19 +17,25 @@ struct BalancerRelay: Sendable {
   private var records = SortedMap<IPAddress, Record>()
 
   /// Handles an update from the address's holder, and sends it to the peers if that is this node.
-  mutating func handle(_ update: BalancerUpdate, from sender: NodeID, _ node: inout ReplicaState) {
+  /// - Parameter elected: the holder that this host knows from the segment, which the table may not.
+  mutating func handle(
+    _ update: BalancerUpdate, from sender: NodeID, elected: NodeID?, _ node: inout ReplicaState
+  ) {
     // Ignore a former holder's update, which would overwrite the current holder's connections.
-    guard let entry = node.store.services.entries[update.address],
-      entry.hold?.number == update.assignment, entry.hold?.node == sender
-    else { return }
+    let entry = node.store.services.entries[update.address]
+    let isAssignee =
+      entry?.hold?.node == sender
+      && (entry?.hold?.number == update.assignment || entry?.isOnSegment == true)
+    guard elected.map({ $0 == sender }) ?? isAssignee else { return }
     var isStatus = false
     if case .status(let balancers) = update.content {
-      records[update.address] = Record(
-        assignment: update.assignment, at: node.now, balancers: balancers)
+      if isAssignee, let number = entry?.hold?.number {
+        records[update.address] = Record(assignment: number, at: node.now, balancers: balancers)
+      }
       isStatus = true
     }
     guard sender == node.settings.id else { return node.effects.balancerUpdates.append(update) }
-    for peer in node.otherMembers where isStatus || entry.service.allows(peer) {
+    for peer in node.otherMembers where isStatus || entry?.service.allows(peer) != false {
       node.send(.balancer(update), to: peer)
     }
   }

@@ -7,7 +7,7 @@ internal import NetworkTypes
 internal import RaftCore
 internal import RaftTypes
 
-/// Serves requests to pin or release an address on this node while it has no quorum.
+/// Serves requests to pin, take or release an address on this node, which need no quorum.
 struct ForcedPinCoordinator: Sendable {
   private struct Request: Sendable {
     let id: RequestID
@@ -71,15 +71,14 @@ struct ForcedPinCoordinator: Sendable {
     if needsEntries, isReady { loggedEntries = preview?.services.entries.values }
     var remaining: [Request] = []
     for var request in pending {
-      guard let call = requests.calls[request.id]?.call,
-        case .services(.forcePin(let name, let isPinned)) = call.request
+      guard let call = requests.calls[request.id]?.call, case .services(let query) = call.request
       else { continue }
       do throws(ClientError) {
         if request.address == nil, isReady, let preview {
-          request.address = try admit(call, name, isPinned: isPinned, preview, &node)
+          request.address = try admit(call, query, preview, holder.elections, &node)
           request.token = preview.services.nextToken(at: preview.index, time: node.wallClock)
         } else if let address = request.address,
-          try advance(&request, address, isPinned: isPinned, &holder, &node)
+          try advance(&request, address, query, &holder, &node)
         {
           requests.finish(request.id, .services(.forced(address)), &node)
           continue
@@ -133,13 +132,34 @@ struct ForcedPinCoordinator: Sendable {
   }
 
   private mutating func admit(
-    _ call: ClientCall, _ name: String, isPinned: Bool, _ preview: AddressTablePreview,
-    _ node: inout ReplicaState
+    _ call: ClientCall, _ query: ServiceAddressRequest, _ preview: AddressTablePreview,
+    _ elections: LocalElections, _ node: inout ReplicaState
   ) throws(ClientError) -> IPAddress {
     guard node.core.isStateValid else { throw .corruptState }
     if let rejection = preview.rejection(of: call.request, by: call.caller) {
       throw ClientError(rejection)
     }
+    let all = preview.services.entries.values.map(\.service)
+    switch query {
+    case .take(let name, _):
+      let index = try Self.index(of: name, in: all.map { ServiceAddressDefinition($0) })
+      guard elections.views[all[index].address] != nil else {
+        throw .badRequest(
+          "node \(node.settings.id.number) takes no part in electing the holder of "
+            + "\(all[index].address): that needs the quorum optional, and a running vipguard on "
+            + "one of the address's undrained nodes; see `kvctl address move` and `pin --force`")
+      }
+      return all[index].address
+    case .forcePin(let name, let isPinned):
+      return try admitPin(of: name, isPinned: isPinned, preview, elections, &node)
+    case .overview, .report: throw .badRequest("the request does not concern one host")
+    }
+  }
+
+  private mutating func admitPin(
+    of name: String, isPinned: Bool, _ preview: AddressTablePreview, _ elections: LocalElections,
+    _ node: inout ReplicaState
+  ) throws(ClientError) -> IPAddress {
     try requireNoLeader(&node)
     let id = node.settings.id
     guard preview.index >= node.core.log.last.index else {
@@ -147,6 +167,11 @@ struct ForcedPinCoordinator: Sendable {
     }
     let all = preview.services.entries.values.filter { !isPinned || !$0.isLeaving }.map(\.service)
     let service = all[try Self.index(of: name, in: all.map { ServiceAddressDefinition($0) })]
+    guard elections.views[service.address] == nil else {
+      throw .badRequest(
+        "\(service.address) needs no quorum, so it has no pin; use `kvctl address "
+          + "\(isPinned ? "take" : "release")`")
+    }
     if isPinned {
       if let error = node.supersededError { throw error }
       guard !node.isRemoved else { throw .notMember }
@@ -187,10 +212,17 @@ struct ForcedPinCoordinator: Sendable {
 
   /// - Returns: Whether the host has done what was requested.
   private func advance(
-    _ request: inout Request, _ address: IPAddress, isPinned: Bool,
-    _ holder: inout ServiceAddressHolder,
-    _ node: inout ReplicaState
+    _ request: inout Request, _ address: IPAddress, _ query: ServiceAddressRequest,
+    _ holder: inout ServiceAddressHolder, _ node: inout ReplicaState
   ) throws(ClientError) -> Bool {
+    guard case .forcePin(_, let isPinned) = query else {
+      let isTaken = if case .take(_, true) = query { true } else { false }
+      let isDone = (holder.elections.views[address]?.holder == node.settings.id) == isTaken
+      if !isDone, !exchange(&request.hasStarted, with: true) {
+        node.effects.services.append(.init(address: address, action: .election(.take(isTaken))))
+      }
+      return isDone
+    }
     let found = holder.pin(of: address)
     if isPinned ? found.record?.isComplete == true : found == .absent { return true }
     if request.hasStarted {

@@ -11,9 +11,10 @@ internal import RaftTypes
 struct ServiceAddressController: Sendable {
   private var holder: ServiceAddressHolder
   private(set) var moves = AddressMoveCounter()
-  var balancers = BalancerRelay()
+  private var balancers = BalancerRelay()
   private var scheduler: ServiceAddressScheduler
   private var forcedPins = ForcedPinCoordinator()
+  private var candidacies = RecordedCandidacies()
   private var firstLeader: AddressClusterView.FirstLeader?
   /// The hash of the address table when it was last processed.
   private var knownTableHash: UInt64?
@@ -55,6 +56,7 @@ struct ServiceAddressController: Sendable {
   ) -> Bool {
     if firstLeader == nil { firstLeader = node.currentLeaderObservation }
     if forcedPins.reconcile(&requests, &holder, &node) { knownTableHash = nil }
+    if isInUse, candidacies.update(&node) { knownTableHash = nil }
     guard node.isLive || forcedPins.hasDefinitions || isInUse else { return false }
     if node.isLeaving, handover == nil {
       handover = holder.beginHandover(at: node.now)
@@ -77,7 +79,8 @@ struct ServiceAddressController: Sendable {
     updateHandover(&node)
     commits.notifyOfAppliedEntries(&node)
     let entries = table.entries.values
-    let local = forcedPins.entries(of: table)
+    _ = candidacies.update(&node)
+    let local = candidacies.apply(to: forcedPins.entries(of: table))
     // Update even if this node serves no addresses: the leader may need every member's report.
     holder.update(local, at: node.now)
     scheduler.update(entries, index: node.store.appliedIndex, at: node.now)
@@ -85,14 +88,18 @@ struct ServiceAddressController: Sendable {
     moves.update(entries, isReplay: node.isReplayingLog)
     isInUse = !table.entries.isEmpty || !holder.isIdle
     if !isInUse { scheduler.stepDown() }
-    node.effects.serviceTable = local.filter { !$0.isLeaving }
+    // The hosts on a roster must confirm a removal.
+    node.effects.serviceTable = local.filter { !$0.isLeaving || $0.roster != nil }
   }
 
   var held: [IPAddress] { holder.held }
+  var views: SortedMap<IPAddress, SegmentView> { holder.elections.views }
+  var overlaps: SortedMap<IPAddress, UInt64> { holder.elections.overlaps }
 
   /// The definition that the host uses. After a forced pin, the store's may be older.
   func definition(of address: IPAddress, _ node: ReplicaState) -> ServiceAddress? {
-    forcedPins.definitions[address] ?? node.store.services.entries[address]?.service
+    candidacies.entries[address]?.service ?? forcedPins.definitions[address]
+      ?? node.store.services.entries[address]?.service
   }
 
   func isServing(_ address: IPAddress) -> Bool { holder.isServing(address) }
@@ -128,7 +135,7 @@ struct ServiceAddressController: Sendable {
   /// other hosts serve them.
   func localOverview(_ node: ReplicaState) -> ServiceAddressOverview {
     let entries = forcedPins.loggedEntries ?? forcedPins.entries(of: node.store.services)
-    let lines = entries.map { entry in
+    let lines = candidacies.apply(to: entries).map { entry in
       let address = entry.service.address
       var line = ServiceAddressOverview.AddressStatus(entry: entry, mayFail: 0)
       let here = "node \(node.settings.id.number)"
@@ -140,6 +147,7 @@ struct ServiceAddressController: Sendable {
         } else {
           .init(.down, "is held on \(here), but is not healthy there")
         }
+      showElection(in: &line, node)
       return line
     }
     return ServiceAddressOverview(lines: lines, candidates: [])
@@ -149,7 +157,9 @@ struct ServiceAddressController: Sendable {
   /// the rest.
   static func conditions(for addresses: [AddressSummary]) -> [NodeCondition] {
     var all: [(code: HealthCode, text: String)] = []
-    for code in [HealthCode.addressDown, .addressUnknown, .addressNoFailover] {
+    for code in [
+      HealthCode.addressDown, .addressUnknown, .addressNoFailover, .addressWithoutQuorum,
+    ] {
       for address in addresses where address.code == code {
         all.append((code, "that \(address.name) at \(address.address) \(address.problem)"))
       }
@@ -204,6 +214,10 @@ struct ServiceAddressController: Sendable {
       + AddressHandover.timeout(for: own, node.settings.addressTiming)
   }
 
+  mutating func relay(_ update: BalancerUpdate, from sender: NodeID, _ node: inout ReplicaState) {
+    balancers.handle(update, from: sender, elected: views[update.address]?.holder, &node)
+  }
+
   // MARK: Pins
 
   /// Whether each address is pinned, in the table or on this host.
@@ -215,7 +229,8 @@ struct ServiceAddressController: Sendable {
 
   func rejectedPins(at now: Instant) -> [IPAddress] { holder.rejectedPins(at: now) }
 
-  /// Status warnings that only this host can give: pins kept without a leader, and rejected pins.
+  /// Status warnings that only this host can give: addresses kept without a leader, and rejected
+  /// pins.
   func pinConditions(_ node: ReplicaState) -> [NodeCondition] {
     func names(_ addresses: [IPAddress]) -> String? {
       addresses.first.map {
@@ -231,13 +246,19 @@ struct ServiceAddressController: Sendable {
         "had a pin of \($0) that the cluster rejected: two hosts may have served it; check its data"
       )
     }
-    return [kept, rejected].compactMap { $0 }
+    let elected = names(node.core.leader == nil ? views.keys.filter(held.contains) : []).map {
+      NodeCondition(.addressWithoutQuorum, "holds \($0) without a quorum")
+    }
+    return [kept, rejected, elected].compactMap { $0 }
   }
 
   // MARK: Holding service addresses on this node
 
   mutating func handle(_ event: ServiceAddressEvent, to address: IPAddress, at now: Instant) {
     holder.handle(event, to: address, at: now)
+    if case .recorded(let entry) = event {
+      (candidacies.entries[address], knownTableHash, isInUse) = (entry, nil, true)
+    }
     // The host may have a pin of an address that is not in the table.
     if !holder.isIdle { isInUse = true }
   }
@@ -318,7 +339,8 @@ struct ServiceAddressController: Sendable {
     case (.overview, _):
       let overview = scheduler.overview(table.entries.values, node.addressClusterView, at: node.now)
       return .services(.overview(balancers.complete(overview, at: node.now)))
-    case (.forcePin, _): return .failed(.badRequest("a forced pin is never forwarded"))
+    case (.forcePin, _), (.take, _):
+      return .failed(.badRequest("a request for one host is never forwarded"))
     case (.report, .local): return .services(.allowed([]))
     case (.report(let report), _):
       let sender = if case .peer(let peer, _) = origin { peer } else { node.settings.id }

@@ -120,10 +120,11 @@ extension ClientError {
   ///   leader before the error reports a loss of quorum. A shorter wait may only mean that another
   ///   transfer was in progress.
   static func timeout(of call: InFlightCall, electionTimeout: TimeSpan) -> Self {
-    if case .services(.forcePin) = call.call.request {
+    if case .services(let request) = call.call.request, request.isForThisHost {
       return unknown(
         .timeout,
-        "the host has not confirmed in time, but still may; check that vipguard runs, and repeat")
+        "the host has not confirmed in time, but still may; see kvctl address ls, check that "
+          + "vipguard runs, and repeat")
     }
     switch call.stage {
     case .queued(let since):

@@ -112,7 +112,7 @@ struct ClientRequestCoordinator: Sendable {
     case .watch, .awaitChange: fail(requestID, .needsSubscription, &node)
     case .membership where node.core.isLeader || node.core.leader == nil:
       finish(requestID, node.membershipResponse, &node)
-    case .services(.forcePin): forcedPinCalls.append(requestID)
+    case .services(let request) where request.isForThisHost: forcedPinCalls.append(requestID)
     case .services where node.core.isLeader:
       calls.move(requestID, to: .reading)
       node.queue.reads.append(requestID)

@@ -30,6 +30,17 @@ extension MetricsPage {
       "quoin_service_address_pins_rejected",
       "This host's pins that the leader rejected in the last hour.",
       Double(replica.rejectedPins.count))
+    let (elected, holders) = (replica.addressOverlaps, replica.holdersWithoutQuorum)
+    let holder = "quoin_service_address_holder_without_quorum"
+    begin(holder, "The node seen to hold the address without a quorum; 0 if none.", type: "gauge")
+    for address in elected.keys + holders.keys.filter({ elected[$0] == nil }) {
+      sample(holder, labels: #"address="\#(address)""#, Double(holders[address]?.number ?? 0))
+    }
+    let overlaps = "quoin_service_address_overlaps_total"
+    begin(overlaps, "Periods in which this host was a second holder.", type: "counter")
+    for (address, count) in elected {
+      sample(overlaps, labels: #"address="\#(address)""#, Double(count))
+    }
     guard replica.state.core.isLeader else { return nil }
     let lines = replica.serviceOverview?.lines.filter { !$0.entry.isLeaving } ?? []
     gauge(

@@ -58,9 +58,10 @@ final class LocalServiceAddressManager: ServiceAddressDriver {
     }
   }
 
-  /// Runs the release hooks for addresses that an earlier process held when it crashed.
+  /// Runs the release hooks for addresses that an earlier process held when it crashed, and tells
+  /// the replica of that process's candidacies before its first step.
   func releaseLeftovers() {
-    runtime.update {
+    runtime.updateNow {
       $0.start(unreleased: tasks.unreleasedHooks, pinned: tasks.markedAsPinned, at: $1)
     }
   }

@@ -13,6 +13,7 @@ extension ServiceAddressEntry {
   {
     switch change {
     case .pin:
+      guard roster == nil, !service.options.isQuorumOptional else { return .serviceNeedsNoQuorum }
       guard let current = hold, !current.isRevoked, current.retired == nil, !isLeaving else {
         return .serviceUnsettled
       }
@@ -24,6 +25,10 @@ extension ServiceAddressEntry {
       hold?.pin?.isEnding = true
       hold?.pin?.index = index
     case .hostIsOff(let node):
+      if let roster, roster.retiring.contains(node) {
+        let retiring = roster.retiring.filter { $0 != node }
+        setRoster(hosts: roster.hosts, retiring: retiring, at: index)
+      }
       guard hold?.pin != nil else { break }
       guard hold?.node == node else { return pinRejection }
       hold?.pin = nil
@@ -31,7 +36,7 @@ extension ServiceAddressEntry {
     case .end(let assignment, let confirmed):
       if hold?.number == assignment, hold?.pin?.index == confirmed { hold?.pin = nil }
     case .adopt(let replaced, let next, let isForced):
-      guard hold?.number == replaced, !isLeaving else { break }
+      guard hold?.number == replaced, !isLeaving, roster == nil else { break }
       adopt(next, isForced: isForced, at: index, time: time)
     }
     return nil

@@ -31,8 +31,12 @@ package struct ServiceAddressTable: Sendable {
     let item = operation.changedAddress
     let others = itemHash &- hash(of: item)
     let outcome = execute(operation, at: index, time: time)
-    if hasTimedTokens, let item, entries[item]?.hold?.number == index.number {
-      issueToken(for: item, operation, at: index, time: time)
+    if let item, let entry = entries[item] {
+      if entry.isLeaving, entry.hold == nil, entry.roster == nil {
+        entries.remove(item)
+      } else if hasTimedTokens, entry.hold?.number == index.number {
+        issueToken(for: item, operation, at: index, time: time)
+      }
     }
     if isIncremental { itemHash = others &+ hash(of: item) } else { rehash() }
     return outcome
@@ -53,6 +57,10 @@ package struct ServiceAddressTable: Sendable {
       forced < Limits.timedTokenLimit
     {
       lastToken = max(lastToken, forced)
+    }
+    if case .segment(_, .place(_, let next)) = operation, let elected = next.pinToken {
+      if elected < Limits.timedTokenLimit { lastToken = max(lastToken, elected) }
+      return
     }
     let token = nextToken(at: index, time: time)
     lastToken = token ?? lastToken
@@ -82,11 +90,7 @@ package struct ServiceAddressTable: Sendable {
     case .remove(let address):
       guard let entry = entries[address] else { return .refused(.serviceNotFound) }
       if let rejection = entry.pinRejection { return .refused(rejection) }
-      if entry.hold == nil {
-        entries.remove(address)
-      } else {
-        _ = entries.update(address) { $0.isLeaving = true }
-      }
+      _ = entries.update(address) { $0.isLeaving = true }
     case .move(let address, let node):
       if let entry = entries[address], entry.hold?.node != node, let rejection = entry.pinRejection
       {
@@ -120,6 +124,8 @@ package struct ServiceAddressTable: Sendable {
       guard var entry = entries[address] else { return .refused(.serviceNotFound) }
       if let rejection = entry.apply(change, at: index, time: time) { return .refused(rejection) }
       entries[address] = entry
+    case .segment(let address, let change):
+      _ = entries.update(address) { $0.apply(change, at: index, time: time) }
     }
     return .serviceChanged
   }
@@ -145,6 +151,11 @@ package struct ServiceAddressTable: Sendable {
     guard !hasConflict, (old.unit ?? new.unit)?.name == new.unit?.name else {
       return .refused(.serviceConflict)
     }
+    // A host that is off would go on using the earlier definition.
+    guard
+      entry.roster == nil
+        || service.isStateless && entry.service.addresses.allSatisfy(service.addresses.contains)
+    else { return .refused(.serviceNeedsNoQuorum) }
     // A pin fixes the addresses, interface and unit, because a holder without a quorum could not
     // change them.
     if let rejection = entry.pinRejection,
@@ -183,11 +194,7 @@ package struct ServiceAddressTable: Sendable {
   ) {
     guard var entry = entries[address], entry.hold?.number == replacing else { return }
     entry.end(at: time)
-    if entry.isLeaving {
-      entries.remove(address)
-      return
-    }
-    if let next {
+    if let next, !entry.isLeaving {
       entry.hold = AddressAssignment(
         number: index.number, node: next.node, runID: next.runID, releaseDelay: next.releaseDelay,
         since: time,
@@ -226,7 +233,7 @@ extension ServiceAddressOperation {
     case .define(let service), .redefine(let service, _): service.address
     case .confirm(let address, _), .removeVersion(let address, _), .remove(let address),
       .move(let address, _), .revoke(let address, _), .pass(let address, _, _),
-      .pin(let address, _), .resume(let address, _, _):
+      .pin(let address, _), .resume(let address, _, _), .segment(let address, _):
       address
     case .drain: nil
     }

@@ -88,7 +88,7 @@ struct Authorizer {
     case .write: break
     case .clusterStatus, .membership, .services(.overview): break
     case .transferLeadership, .takeSnapshot, .changeMembership, .raiseLevel, .services(.report),
-      .services(.forcePin):
+      .services(.forcePin), .services(.take):
       throw .forbidden(.everything)
     }
   }
