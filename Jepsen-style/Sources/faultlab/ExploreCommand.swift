@@ -9,7 +9,8 @@ struct ExploreCommand: ParsableCommand {
     discussion: """
       --graphs: five nodes on every network with a connected majority, from every opening.
       --interleavings: every order of events of three nodes and two writes, to a depth.
-      Without either, both.
+      --addresses: subleases, pins and elections under every combination of a few faults.
+      Without any, all.
       """)
 
   @Flag(help: "Networks of five nodes.")
@@ -17,6 +18,15 @@ struct ExploreCommand: ParsableCommand {
 
   @Flag(help: "Interleavings of three nodes.")
   var interleavings = false
+
+  @Flag(help: "Subleases, pins and the election of holders.")
+  var addresses = false
+
+  @Option(help: "Faults in one execution of --addresses.")
+  var faults = 2
+
+  @Option(help: "Times at which those faults can begin.")
+  var slots = 10
 
   @Option(help: "Actions in one interleaving.")
   var depth = 11
@@ -31,17 +41,26 @@ struct ExploreCommand: ParsableCommand {
   var plant: InjectedBug?
 
   func validate() throws {
-    guard depth > 0, states > 0 else { throw ValidationError("--depth and --states are positive") }
+    guard min(depth, states, faults, slots) > 0 else {
+      throw ValidationError("--depth, --states, --faults and --slots are positive")
+    }
   }
 
   func run() throws {
     var passed = true
-    if interleavings || !graphs {
+    let isAll = !graphs && !interleavings && !addresses
+    if interleavings || isAll {
       for opening in opening.map({ [$0] }) ?? InitialClusterState.allCases {
         passed = explore(opening) && passed
       }
     }
-    if graphs || !interleavings { passed = survey() && passed }
+    if graphs || isAll { passed = survey() && passed }
+    for subject in FaultSearch.Subject.allCases where addresses || isAll {
+      let search = FaultSearch(subject, faults: faults, slots: slots)
+      print("\(subject): \(search.executions) executions")
+      for line in search.trace + (search.broken.map { ["\($0)"] } ?? []) { print("  \(line)") }
+      passed = search.broken == nil && passed
+    }
     if !passed { throw ExitCode(1) }
   }
 
