@@ -9,6 +9,7 @@ from cold_site import ColdSiteDrill
 from guest import Unmet, prepare_network
 from kernel_drill import KernelDrill
 from nspawn import Failed
+from two_machines import TwoMachinesDrill
 
 
 def main() -> int:
@@ -18,7 +19,11 @@ def main() -> int:
         parser.add_argument(f"--{name}", type=pathlib.Path, required=True)
     options = parser.parse_args()
     prepare_network()
-    kind = ColdSiteDrill if options.drill == "cold-site" else KernelDrill
+    kinds: dict[str, type[ColdSiteDrill | TwoMachinesDrill]] = {
+        "cold-site": ColdSiteDrill,
+        "pair": TwoMachinesDrill,
+    }
+    kind = kinds.get(options.drill) or KernelDrill
     drill = kind(options.programs, options.image, options.package, options.work)
     started, has_failed = time.monotonic(), False
     for step in drill.steps():
