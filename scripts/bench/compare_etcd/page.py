@@ -92,7 +92,7 @@ def write(path: pathlib.Path, results: Results) -> None:
         if picture := plots.draw(results, operation, title):
             path.with_name(f"{operation}.svg").write_text(picture)
             current.append(f"![{title}: latency against throughput]({operation}.svg)")
-    # scripts/bench/degraded writes the last section.
+    # Other benchmarks provide the last sections.
     _, heading, matrix = (path.read_text() if path.exists() else "").partition("\n## Sick nodes\n")
     facts = {"etcd": "(not run)"} | results.facts()
     methods = "".join(text for name, text in _ON_REQUEST.items() if results.rounds(QUOIN, name))

@@ -71,4 +71,6 @@ def write(page: Path, results: Results, etcd: str, jobs: int) -> None:
 
     summaries = f"{summary('quoin', 'Quoin')}\n{summary('etcd', etcd)}"
     text = _TEXT.format(summary=summaries, etcd=etcd, rows="\n".join(rows), jobs=jobs)
-    page.write_text(page.read_text().partition(HEADING)[0] + HEADING + text)
+    old = page.read_text()
+    _, following, rest = old.partition("\n## Beside keepalived\n")
+    page.write_text(old.partition(HEADING)[0] + HEADING + text + following + rest)

@@ -222,7 +222,7 @@ class QuoinCluster(Cluster):
         super().__init__(directory, ports, environment)
         self.programs = programs
         self._prefix = prefix
-        self._guards: list[Process] = []
+        self.guards: list[Process] = []
         self._join_tokens: list[str] = []
         try:
             if machines:
@@ -263,7 +263,7 @@ class QuoinCluster(Cluster):
         self.root_password = (self.directory / "root-password").read_text().strip()
 
     def start(self) -> None:
-        for guard in self._guards:
+        for guard in self.guards:
             guard.start()
         if not self._join_tokens:
             return super().start()
@@ -285,7 +285,7 @@ class QuoinCluster(Cluster):
     def close(self) -> None:
         super().close()
         # After SIGKILL, a guard would leave its addresses and firewall rules behind.
-        for guard in self._guards:
+        for guard in self.guards:
             guard.stop()
 
     def add_guards(self, networks: str, *flags: str) -> None:
@@ -295,7 +295,7 @@ class QuoinCluster(Cluster):
             path = f"/run/vipguard-{node.number}.sock"
             options = ["--socket", path, "--networks", networks, *flags]
             command = [*self._prefix(node.number), self.programs / "vipguard", *options]
-            self._guards.append(Process(command, self.directory / f"guard{node.number}.log"))
+            self.guards.append(Process(command, self.directory / f"guard{node.number}.log"))
             node.environment |= {"QUOIN_VIP_GUARD": path, "QUOIN_ADDRESSES_NETWORKS": networks}
 
     def enable_authentication(self) -> None:
