@@ -545,6 +545,14 @@ let allTargets =
   deterministicTargets + ioTargets + harnessTargets + testTargets
   + (isTestable ? testableTargets : [])
 
+// SwiftPM recompiles a module only when a direct dependency changes. But the module's code also has
+// the layouts of types from indirect ones, and would go on using the old offsets.
+for target in allTargets {
+  let direct = target.dependencies.compactMap(localName)
+  let indirect = select(direct, from: allTargets).map(\.name).filter { !direct.contains($0) }
+  target.dependencies += indirect.map { .target(name: $0) }
+}
+
 let package = Package(
   name: "quoin",
   products: !wanted.isEmpty
