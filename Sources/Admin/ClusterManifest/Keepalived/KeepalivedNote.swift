@@ -30,6 +30,7 @@ package struct KeepalivedNote: Hashable {
     ),
     ("virtual_server_group", .unneeded, "no translated virtual_server uses it"),
     ("priority preempt", .untranslated, "to prefer a host, set nodes: [ID, …] and failback"),
+    ("unicast_peer", .changed, "heartbeats are broadcast; kvctl status warns if they do not pass"),
     ("track_interface", .changed, "the other members probe the address instead"),
     ("track_ vrrp_track_ bfd_", .untranslated, "write a check program that tests this"),
     ("notification_ smtp_", .untranslated, "Quoin sends no mail; use its Prometheus alerts"),

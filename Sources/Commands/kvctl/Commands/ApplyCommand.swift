@@ -67,5 +67,9 @@ struct ApplyCommand: AsyncParsableCommand {
     }
     try report(plan.closingLines(isDryRun: false))
     await DefinitionWarnings.print(for: plan.definitions, in: client)
+    guard applied > 0, prune || !plan.definitions.isEmpty else { return }
+    try await client.awaitHosts(within: connection.timeout) { one in
+      prune || plan.definitions.contains { $0.address == one.address }
+    }
   }
 }

@@ -126,6 +126,14 @@ struct MemberCommand: AsyncParsableCommand {
           + "know that it was removed. If another node were started from an old copy of its "
           + "data, the two could elect a second leader"
       )
+      let remaining = KeyValueClient(configuration)
+      do {
+        try await remaining.awaitHosts(within: connection.timeout) { $0.hosts.contains(node) }
+      } catch let failure as CommandFailure {
+        Terminal.printError("warning: \(failure.message)")
+      } catch {
+        // The member is removed, and `address ls` shows any host that has yet to confirm.
+      }
     }
 
     private func undrain(_ client: KeyValueClient) async {

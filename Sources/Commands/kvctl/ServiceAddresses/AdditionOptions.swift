@@ -15,17 +15,19 @@ struct AdditionOptions: ParsableArguments {
     _ address: String, dialer: Dialer, _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
   ) async throws {
     let client = try connection.client(dialer: dialer)
-    let stored = try await store(address, in: client, plan)
+    _ = try plan(nil)
+    let old = try await client.serviceAddresses().addresses.first { $0.address == address }
+    let stored = try await store(address, isNew: old?.isBeingRemoved != false, in: client, plan)
     try await output.report([stored], storedIn: client)
+    guard old?.hosts.isEmpty == false else { return }
+    try await client.awaitHosts(within: connection.timeout) { $0.address == address }
   }
 
   private func store(
-    _ address: String, in client: KeyValueClient,
+    _ address: String, isNew: Bool, in client: KeyValueClient,
     _ plan: (ServiceAddressDefinition?) throws -> AdditionPlan
   ) async throws -> ServiceAddressDefinition {
     var stored = try plan(nil)
-    let list = try await client.serviceAddresses()
-    let isNew = !list.addresses.contains { $0.address == address && !$0.isBeingRemoved }
     try await client.updateServiceAddress(address, creating: true) { current in
       stored = try plan(isNew && current == .init(address) ? nil : current)
       _ = try stored.definition.canonical()
@@ -33,7 +35,8 @@ struct AdditionOptions: ParsableArguments {
       current = stored.definition
     }
     if !stored.replaced.isEmpty {
-      Terminal.printError("replaced \(stored.replaced.joined(separator: "; ")); \(stored.advice)")
+      let settings = stored.replaced.joined(separator: "; ")
+      Terminal.printError("replaced \(settings), which no longer applies; \(stored.advice)")
     }
     if let effect = stored.sideEffect { Terminal.printError("warning: \(effect)") }
     return stored.definition

@@ -67,7 +67,8 @@ struct AddressSetCommand: AsyncParsableCommand {
     let client = try connection.client(dialer: Dialer())
     let found = try await AddressArgument.existing(address, in: client)
     try await output.report([client.updateServiceAddress(found.address, edit)], storedIn: client)
-    try await client.awaitHosts(of: found, within: connection.timeout)
+    guard !found.hosts.isEmpty else { return }
+    try await client.awaitHosts(within: connection.timeout) { $0.address == found.address }
   }
 
   func edit(_ definition: inout ServiceAddressDefinition) throws {

@@ -86,7 +86,9 @@ struct AddressCommand: AsyncParsableCommand {
             + "balancer rm, or all of them with kvctl address rm \(found.address)", status: .usage)
       }
       try await client.removeServiceAddress(found.address, ifUnknown: .sendAgain)
-      try await client.awaitHosts(of: found, within: connection.timeout)
+      if !found.hosts.isEmpty {
+        try await client.awaitHosts(within: connection.timeout) { $0.address == found.address }
+      }
       try output.print { $0.member("address", found.address) }
     }
   }

@@ -38,6 +38,8 @@ struct AddressReleaseCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.run("released") { try await $0.releaseServiceAddress(options.address) }
+    Terminal.printError(
+      "it is down unless a standby takes it; to undo this, run kvctl address take")
   }
 }
 

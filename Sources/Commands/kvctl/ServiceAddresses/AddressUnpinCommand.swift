@@ -22,7 +22,7 @@ struct AddressUnpinCommand: AsyncParsableCommand {
   @Argument(help: AddressCommand.nameHelp) var address: String
   @Option(
     help: ArgumentHelp(
-      "Confirm that this holder's host is off. If it is not, two hosts may serve the address.",
+      "Confirm that this node's host is switched off. If it is not, two hosts may serve the address.",
       valueName: "id"))
   var hostIsOff: NodeIDArgument?
   @Flag(help: "Release the address and stop its unit on this node, which has no quorum.")
@@ -47,6 +47,9 @@ struct AddressUnpinCommand: AsyncParsableCommand {
 
   /// Rejects `--host-is-off` if that node is not the holder, or reports that it serves the address.
   func checkHostIsOff(for found: ServiceAddressList.Address) throws(CommandFailure) {
+    if let off = hostIsOff?.number, !found.hosts.isEmpty, !found.hosts.contains(NodeID(off)) {
+      throw CommandFailure("\(found.address) does not wait for node \(off); see kvctl address ls")
+    }
     guard let hostIsOff, found.pin != nil, let holder = found.holder?.number else { return }
     guard holder == hostIsOff.number else {
       throw CommandFailure("\(found.address) is pinned to node \(holder), not \(hostIsOff.number)")

@@ -24,25 +24,29 @@ extension KeyValueClient {
     try print(current.0, current.1)
   }
 
-  /// Waits until the hosts that a change has excluded confirm that they no longer take the address
-  /// without a quorum.
-  func awaitHosts(of old: ServiceAddressList.Address, within timeout: DurationArgument) async throws
-  {
-    var pending = old.hosts
-    guard !pending.isEmpty else { return }
-    let isConfirmed = try await ServiceAddressPoller(self, timeout).until { list in
-      guard let now = list.addresses.first(where: { $0.address == old.address }) else {
-        return true
+  /// Waits until the hosts that a change has excluded confirm that they no longer take the changed
+  /// addresses without a quorum.
+  func awaitHosts(
+    within timeout: DurationArgument, of isChanged: (ServiceAddressList.Address) -> Bool
+  ) async throws {
+    var pending: (address: String, node: UInt64)?
+    _ = try await ServiceAddressPoller(self, timeout).until { list in
+      pending = nil
+      for one in list.addresses where isChanged(one) {
+        let isInMode = one.definition?.quorum == .optional && !one.isBeingRemoved
+        let members = list.nodes.map(\.id).filter { one.nodes.isEmpty || one.nodes.contains($0) }
+        guard let node = one.hosts.first(where: { !isInMode || !members.contains($0) }) else {
+          continue
+        }
+        pending = (one.address, node.number)
       }
-      let isInMode = now.definition?.quorum == .optional && !now.isBeingRemoved
-      pending = now.hosts.filter { !isInMode || !now.nodes.isEmpty && !now.nodes.contains($0) }
-      return pending.isEmpty
+      return pending == nil
     }
-    guard !isConfirmed, let node = pending.first?.number else { return }
+    guard let (address, node) = pending else { return }
     throw CommandFailure(
-      "the change is stored, but node \(node) may take \(old.address) without a quorum until it "
-        + "confirms: see kvctl address ls, or, if its host is off for good, run kvctl address "
-        + "unpin \(old.address) --host-is-off \(node)")
+      "the change is stored, but node \(node) may take \(address) without a quorum until it "
+        + "confirms: see kvctl address ls, or, once its host is switched off for good, run kvctl "
+        + "address unpin \(address) --host-is-off \(node)")
   }
 
   /// Lists the service addresses, and retries once if a holder has not reported to the leader. A

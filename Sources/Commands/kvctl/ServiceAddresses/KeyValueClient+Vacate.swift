@@ -32,7 +32,7 @@ extension KeyValueClient {
     let isRunning = list.nodes.contains { $0.id == member && $0.isReporting }
     func isAwaited(_ one: ServiceAddressList.Address) -> Bool {
       movable.contains(one.address) && one.holder == member
-        || isRunning && one.hosts.contains(member) && one.holder != member
+        || isRunning && one.hosts.contains(member)
     }
     guard list.addresses.contains(where: isAwaited), !hasPin else { return false }
     let risk = "node \(member.number)'s service addresses may be down until their leases expire"
