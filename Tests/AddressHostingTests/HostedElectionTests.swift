@@ -32,9 +32,9 @@ struct HostedElectionTests {
     try elect(1, token: 7)
   }
 
-  private func elect(_ node: UInt64?, token: UInt64) throws {
+  private func elect(_ node: UInt64?, token: UInt64, isHealthy: Bool = true) throws {
     var view = SegmentView()
-    (view.holder, view.token) = (node.map { NodeID($0) }, token)
+    (view.holder, view.token, view.isHealthy) = (node.map { NodeID($0) }, token, isHealthy)
     host.reply(.election(view, try #require(host.hellos[.vipguard])))
   }
 
@@ -95,15 +95,24 @@ struct HostedElectionTests {
     #expect(host.events.contains(.election(nil)) && host.hooks.last?.action == .release)
   }
 
-  @Test("an operator's release lasts until another host holds the address")
+  @Test("an operator's release lasts until a healthy host holds the address")
   func release() throws {
     host.perform(.election(.take(false)))
     try elect(nil, token: 7)
+    try elect(2, token: 8, isHealthy: false)
     #expect(candidacy?.fitness == .unable)
     try elect(2, token: 8)
     #expect(candidacy?.fitness == .healthy)
     host.perform(.election(.take(true)))
     #expect(candidacy?.orderedHolder == NodeID(1) && candidacy?.token == 9)
+  }
+
+  @Test("a host that has heard none of the others keeps no record for its next boot")
+  func unheard() {
+    host.entry.roster?.hosts = [NodeID(1), NodeID(2)]
+    host.update()
+    host.wait(.seconds(1))
+    #expect(host.marker == nil && candidacy?.trustsSilence == false)
   }
 
   @Test("a stopping node leaves the address to vipguard if no standby takes it")

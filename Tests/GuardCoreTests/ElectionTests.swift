@@ -118,6 +118,38 @@ struct ElectionTests {
     try takeOver()
   }
 
+  @Test("a host that has never received a heartbeat waits for one, and says so")
+  mutating func unheard() throws {
+    candidacy.trustsSilence = false
+    _ = try harness.send(.stand(candidacy))
+    _ = try harness.advance(.seconds(2))
+    #expect(!harness.isHolding)
+    try hear { _ in }
+    try takeOver()
+  }
+
+  @Test("a holder that receives no heartbeats yields to the leader's holder")
+  func overruled() throws {
+    try takeOver()
+    _ = try harness.advance(.seconds(1))
+    let holders = SortedMap([(try GuardFixtures.ip(), NodeID(2))])
+    _ = try harness.send(.vouch(holders, at: harness.host.clock))
+    _ = try harness.advance(.seconds(2))
+    #expect(!harness.isHolding)
+  }
+
+  @Test("a holder that was alone announces the address when it hears another host")
+  func rejoin() {
+    var (now, standby) = (harness.host.clock, CandidateStatus())
+    var election = SegmentElection(candidacy, of: NodeID(1), isHolder: true, at: now)
+    now = now + .seconds(1)
+    election.step(hasAddress: true, at: now, wallClock: 0)
+    standby.fitness = .healthy
+    _ = election.receive(standby, from: NodeID(2), at: now)
+    election.step(hasAddress: true, at: now, wallClock: 0)
+    #expect(election.announcement == 1)
+  }
+
   @Test("heartbeats survive their encoding in small frames, and damaged ones trap nothing")
   func encoding() throws {
     var random = SeededRandom(seed: 1)

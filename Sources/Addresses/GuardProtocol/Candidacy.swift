@@ -21,6 +21,8 @@ package struct Candidacy: Hashable, Sendable {
   package var rank: UInt16 = 0
   /// Whether the host takes nothing, and holds the address only until a standby can.
   package var isLeaving = false
+  /// Whether the host has received heartbeats before, or is the only one.
+  package var trustsSilence = true
   /// The highest fencing token that kvnode knows. Later holders must exceed it.
   package var token: UInt64 = 0
   /// The node that is to replace any holder with a lower token than `token`.
@@ -39,6 +41,7 @@ package struct Candidacy: Hashable, Sendable {
     writer.write(fitness.rawValue)
     writer.write(rank)
     writer.write(isLeaving)
+    writer.write(trustsSilence)
     writer.write(token)
     writer.write(optional: orderedHolder) { $0.write($1.number) }
     writer.write(interval.nanoseconds)
@@ -48,7 +51,7 @@ package struct Candidacy: Hashable, Sendable {
     let code = try reader.readUInt8()
     guard let known = Fitness(rawValue: code) else { throw .unknown("health", value: UInt64(code)) }
     (fitness, rank, isLeaving) = try (known, reader.readUInt16(), reader.readBool())
-    token = try reader.readUInt64()
+    (trustsSilence, token) = try (reader.readBool(), reader.readUInt64())
     orderedHolder = try reader.readBool() ? NodeID(try reader.readUInt64()) : nil
     interval = TimeSpan(nanoseconds: try reader.readUInt64())
     guard Limits.heartbeatInterval.contains(interval) else {

@@ -31,6 +31,7 @@ struct SegmentArbiterTests {
   ) {
     var (report, view) = (AddressCandidateReport(runID: 1, releaseDelay: .zero), SegmentView())
     (view.holder, view.token, view.isHealthy) = (holder.map { NodeID($0) }, token, true)
+    view.isClaiming = holder == nil && token > 5
     let address = entry.service.address
     (report.views[address], report.health[address]) = (view, ServiceHealth(.healthy))
     (report.appliedIndex, report.pins[address]) = (LogIndex(applied), pin)
@@ -71,6 +72,9 @@ struct SegmentArbiterTests {
   mutating func adoption() {
     report(from: 1, holder: 2, token: 4)
     report(from: 2, holder: 2, token: 4)
+    #expect(arbiter.record(entry, arbiter.holder(of: entry)) == nil)
+    // The target has its new token, but not yet the address.
+    report(from: 1, holder: nil, token: 60)
     #expect(arbiter.record(entry, arbiter.holder(of: entry)) == nil)
     report(from: 2, holder: 2, token: 70)
     guard case .place(5, let next) = arbiter.record(entry, arbiter.holder(of: entry)) else {

@@ -70,7 +70,7 @@ extension EndToEnd {
           k 1 address ls | grep 'waits for node 2'
           boot 2; within eval '! k 1 address ls -o json | grep \\"hosts'
           only 1; test $(grep -c claim hooks) = $claims; test ! -e d2/n2/claims/10.77.0.80.pinned
-          finish ${node[1]}; within eval '! holds 1'; never holds 2
+          off 1; never holds 2
           """)
     }
   }

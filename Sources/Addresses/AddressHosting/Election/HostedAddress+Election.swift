@@ -16,7 +16,9 @@ struct ElectionProgress: Sendable {
   var isAdmitted = true
   /// The fencing token with which an operator has ordered the address to this host.
   var order: UInt64 = 0
-  /// Set by an operator's release, until another host holds the address.
+  /// Whether heartbeats are known to reach this host. The record on disk keeps that across a boot.
+  var hasHeard = false
+  /// Set by an operator's release, until a healthy host holds the address.
   var isReleased = false
   /// The highest fencing token that this host has seen, so that tokens grow across a reboot.
   var highestToken: UInt64 = 0
@@ -39,9 +41,11 @@ extension HostedAddress {
     entry?.isOnSegment == true && entry?.roster?.hosts.contains(settings.node) == true
   }
 
+  private var trustsSilence: Bool { election.hasHeard || entry?.roster?.hosts == [settings.node] }
+
   var electionWarning: String? {
-    guard view?.isDeaf == true, let holder = view?.holder else { return nil }
-    return "receives no heartbeats from node \(holder.number), and so cannot take over without a "
+    guard view?.isDeaf == true else { return nil }
+    return "has received no heartbeat from another host, and so cannot take over without a "
       + "quorum; the hosts must share a network segment that passes EtherType 0x88b5"
   }
 
@@ -96,7 +100,12 @@ extension HostedAddress {
       follow(view?.holder == settings.node ? view?.token : nil, &context)
     }
     election.highestToken = max(election.highestToken, view?.token ?? 0)
-    if view?.holder ?? settings.node != settings.node { election.isReleased = false }
+    if let view {
+      election.hasHeard = view.hasHeard || election.hasHeard && !view.isDeaf
+      if view.isHealthy, view.holder ?? settings.node != settings.node {
+        election.isReleased = false
+      }
+    }
     guard view != election.reported else { return }
     election.reported = view
     context.report(.service(address, .election(view)))
@@ -133,6 +142,8 @@ extension HostedAddress {
       election.sublease = hold.flatMap { hold in channel.leaseEnd.map { (hold.term, $0) } }
     }
     guard election.inherited == nil else { return }
+    // An order that cannot be carried out now must not move the address later.
+    if health?.state == .failing || health?.state == .unable { election.order = 0 }
     let marker = marker
     pinning.mark(address, marker, &context)
     if isListed || hold != nil && entry?.isOnSegment == true {
@@ -155,7 +166,7 @@ extension HostedAddress {
   /// What the next process needs to stand without a quorum. A host that receives no heartbeats would
   /// take the address at every boot.
   private var marker: PinMarker? {
-    guard isListed, view?.isDeaf != true, let service = entry?.service else { return nil }
+    guard isListed, trustsSilence, let service = entry?.service else { return nil }
     return PinMarker(candidateFor: service, token: election.highestToken)
   }
 
@@ -174,7 +185,7 @@ extension HostedAddress {
       seed: address.bytes.reduce(settings.node.number) { $0 &* 257 &+ .init($1) })
     let position = entry?.service.nodes.firstIndex(of: settings.node)
     candidacy.rank = UInt16(truncatingIfNeeded: position ?? Int(hash.below(1 << 16)))
-    candidacy.isLeaving = !isListed
+    (candidacy.isLeaving, candidacy.trustsSilence) = (!isListed, trustsSilence)
     let assigned = entry?.hold?.fencingToken ?? 0
     candidacy.token = max(assigned, election.order, election.highestToken)
     if candidacy.token > election.highestToken {

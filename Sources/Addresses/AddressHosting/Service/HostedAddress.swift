@@ -66,6 +66,7 @@ struct HostedAddress: Sendable {
     election.inherited = marker?.entry(of: settings.node)?.service
     election.highestToken = marker?.entry(of: settings.node)?.hold?.token ?? 0
     election.isActive = marker?.isCandidacy == true
+    election.hasHeard = election.isActive
     if marker != nil { guarded = GuardedAddresses(election.inherited ?? placeholder, settings) }
   }
 
@@ -165,7 +166,8 @@ struct HostedAddress: Sendable {
   }
 
   private mutating func claim(_ term: Term, until: Instant, _ context: inout HostingContext) {
-    guard !pinning.previousHost.isBlocking else {
+    // The leader's assignment of an elected address excludes no other holder.
+    guard !pinning.previousHost.isBlocking, entry?.isOnSegment != true else {
       return context.report(.service(address, .refused(term.number)))
     }
     let readiness = readiness(at: context.now).health

@@ -9,7 +9,13 @@ package struct SegmentView: Hashable, Sendable {
   package var token: UInt64 = 0
   /// Whether the holder is known to pass its checks.
   package var isHealthy = false
-  /// Whether this host has never received a heartbeat, although the address has a holder.
+  /// Whether this host has won the election, and does not have the address yet.
+  package var isClaiming = false
+  /// Whether the leader vouches for the holder, if that is another host.
+  package var hasQuorum = false
+  /// Whether this vipguard has received a heartbeat.
+  package var hasHeard = false
+  /// Whether this host takes the address only by order, because heartbeats may not reach it.
   package var isDeaf = false
   /// The latest period in which this host was a second holder, as fencing tokens.
   package var overlap: ClosedRange<UInt64>?
@@ -22,14 +28,15 @@ package struct SegmentView: Hashable, Sendable {
   package func write(to writer: inout ByteWriter) {
     writer.write(optional: holder) { $0.write($1.number) }
     writer.write(token)
-    writer.write(isHealthy)
-    writer.write(isDeaf)
+    for flag in [isHealthy, isDeaf, hasHeard, hasQuorum, isClaiming] { writer.write(flag) }
     writer.write(optional: overlap) { $1.write(to: &$0) }
   }
 
   package init(from reader: inout ByteReader) throws(BinaryDecodingError) {
     holder = try reader.readBool() ? NodeID(try reader.readUInt64()) : nil
     (token, isHealthy, isDeaf) = try (reader.readUInt64(), reader.readBool(), reader.readBool())
+    (hasHeard, hasQuorum) = try (reader.readBool(), reader.readBool())
+    isClaiming = try reader.readBool()
     overlap = try reader.readBool() ? try ClosedRange(from: &reader) : nil
   }
 }

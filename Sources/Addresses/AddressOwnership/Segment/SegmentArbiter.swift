@@ -54,8 +54,8 @@ struct SegmentArbiter {
   /// Whether the hosts have yet to carry out an order that they still can.
   func isMoving(_ entry: ServiceAddressEntry, from holder: Holder?) -> Bool {
     guard let target = entry.orderedHolder, target != holder?.node,
-      let view = view(of: entry.service.address, on: target),
-      entry.hold?.fencingToken ?? 0 > max(view.token, holder?.token ?? 0)
+      let view = view(of: entry.service.address, on: target), let token = entry.hold?.fencingToken,
+      token > holder?.token ?? 0, token > view.token || view.isClaiming
     else { return false }
     let state = reports[target]?.state(for: entry.service.address, at: now)
     return entry.roster?.hosts.contains(target) == true && state != .failing && state != .unable
@@ -64,8 +64,6 @@ struct SegmentArbiter {
   /// Lists the nodes that may hold the address, and drops those that have left the mode.
   func rosterChange(for entry: ServiceAddressEntry, _ cluster: AddressClusterView) -> SegmentChange?
   {
-    // The first holder is placed as usual, once no other host is found to use the address.
-    guard entry.roster != nil || entry.hold.map({ $0.pin == nil }) == true else { return nil }
     let (roster, service) = (entry.roster ?? SegmentRoster(), entry.service)
     let isWanted = service.options.isQuorumOptional && !entry.isLeaving
     let hosts = cluster.members.filter { node in
@@ -131,7 +129,7 @@ struct SegmentArbiter {
     {
       line.condition.problem =
         "waits for node \(node.number) to confirm that it no longer takes the address without a "
-        + "quorum; if that host is off for good, run kvctl address unpin \(address) "
+        + "quorum; once that host is switched off for good, run kvctl address unpin \(address) "
         + "--host-is-off \(node.number)"
     }
   }

@@ -102,6 +102,8 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     return min(reconcileAt, hasLeader && reportSentAt == nil ? nextReportAt : .distantFuture)
   }
 
+  package func health(of address: IPAddress) -> ServiceHealth? { health[address] }
+
   package var isIdle: Bool { states.isEmpty }
   package var held: [IPAddress] { states.keys.filter(isHeld) }
 
@@ -183,7 +185,9 @@ package struct ServiceAddressHolder: Hashable, Sendable {
     report.appliedIndex = reportedIndex
     reportedIndex = applied
     report.pins = SortedMap(states.map { ($0, $1.pin.reported) })
+    // vipguard learns of a failed check later. The leader would take that for a failed probe.
     report.views = elections.views
+    report.views.updateAll { if $1.holder == node, !isLocallyHealthy($0) { $1.isHealthy = false } }
     if applied.number >= unappliedAssignment ?? 0 { unappliedAssignment = nil }
     let isLagging = unappliedAssignment != nil && now >= laggingSince + Limits.assignmentLag
     for (address, found) in health {

@@ -226,10 +226,13 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     _ cluster: AddressClusterView, at now: Instant
   ) -> ServiceAddressOperation? {
     let (address, segments) = (entry.service.address, segments(at: now))
-    // A confirmation changes nothing but the applied index in a report.
-    if entry.roster?.retiring.isEmpty == false {
+    // Neither a first lease nor a confirmation changes a report in a way that makes `decide` due.
+    if entry.roster?.retiring.isEmpty != true {
       scheduleWakeup(at: now + times.interval, after: now)
     }
+    // The first holder is placed as usual, once no other host is found to use the address.
+    let isPlaced = entry.hold.map { $0.pin == nil && subleases.lastRenewal(of: $0.number) != nil }
+    guard entry.roster != nil || isPlaced == true else { return nil }
     if let change = segments.rosterChange(for: entry, cluster) { return .segment(address, change) }
     guard entry.isOnSegment else { return nil }
     guard now >= electedAt + times.initialReportWait else {
@@ -245,6 +248,13 @@ package struct ServiceAddressScheduler: Hashable, Sendable {
     }
     guard holder == nil, let hold = entry.hold, !segments.isMoving(entry, from: nil) else {
       return nil
+    }
+    // The planner skips an assignee that has lost the address, and a deaf one waits for an order.
+    if reports[hold.node]?.state(for: address, at: now) == .unknown,
+      reports[hold.node]?.report.views[address]?.isClaiming == false,
+      let change = segments.order(entry, from: nil, to: hold.node, .policy)
+    {
+      return .segment(address, change)
     }
     scheduleWakeup(at: subleases.end(of: hold), after: now)
     guard now >= subleases.end(of: hold) else { return nil }

@@ -15,6 +15,8 @@ package struct SegmentElection: Hashable, Sendable {
     let heardAt: Instant
   }
 
+  private static let lastClock = SegmentView.tokenLimit / 2
+
   package var candidacy: Candidacy
   package private(set) var isHolder = false
   /// The fencing token of this host's latest hold.
@@ -28,7 +30,11 @@ package struct SegmentElection: Hashable, Sendable {
   private var highestToken: UInt64 = 0
   private var vouched: NodeID?
   private var vouchedAt = Instant.immediately
-  private var isDeaf = false
+  private var hasHeard = false
+  /// Whether the leader has vouched for another holder before any heartbeat arrived.
+  private var hasMissedHolder = false
+  /// By then, any host on the segment has responded to the first heartbeat.
+  private let listenedAt: Instant
   /// Until then, this host may not have heard a holder that exists.
   private var readyAt: Instant
   private var steppedAt: Instant
@@ -48,6 +54,7 @@ package struct SegmentElection: Hashable, Sendable {
   package init(_ candidacy: Candidacy, of node: NodeID, isHolder: Bool, at now: Instant) {
     (self.candidacy, self.node, self.isHolder) = (candidacy, node, isHolder)
     (readyAt, steppedAt) = (now + candidacy.timeout, now)
+    listenedAt = readyAt
     if isHolder {
       (token, firstToken, highestToken) = (candidacy.token, candidacy.token, candidacy.token)
     }
@@ -57,6 +64,8 @@ package struct SegmentElection: Hashable, Sendable {
   package var isDraining: Bool { plannedSince != nil }
   /// Whether another holder is heard, or was until the last step.
   var hasRival: Bool { hasMetRival }
+  /// Whether heartbeats may not pass at all, so that silence proves nothing.
+  private var isDeaf: Bool { !hasHeard && (hasMissedHolder || !candidacy.trustsSilence) }
 
   // MARK: Inputs
 
@@ -68,18 +77,19 @@ package struct SegmentElection: Hashable, Sendable {
     if peers.count >= Limits.candidates { peers = live(at: now) }
     guard peers.count < Limits.candidates || peers[peer] != nil else { return false }
     let isKnown = peers[peer].map { $0.status == status && isLive($0, at: now) } == true
-    (peers[peer], isDeaf) = (Peer(status: status, heardAt: now), false)
-    if !status.isOrdered { highestToken = max(highestToken, status.token) }
+    (peers[peer], hasHeard) = (Peer(status: status, heardAt: now), true)
+    // An absurd token must leave room for later ones.
+    if !status.isOrdered { highestToken = max(highestToken, min(status.token, Self.lastClock)) }
     if status.solicits { respondsUntil = now + candidacy.timeout }
     return !isKnown
   }
 
   /// Records the leader's word that `holder` served the address at `time`.
   package mutating func vouch(for holder: NodeID, at time: Instant) {
-    guard time >= vouchedAt else { return }
+    // A host that is told to take the address learns nothing about its present holder.
+    guard time >= vouchedAt, holder != node || isHolder else { return }
     (vouched, vouchedAt) = (holder, time)
-    // Heartbeats do not pass, so silence will prove nothing.
-    if holder != node, !isHolder, peers.isEmpty, time >= readyAt { isDeaf = true }
+    if holder != node, time >= readyAt { hasMissedHolder = true }
   }
 
   /// Gives up the address. The pause lets another host take it.
@@ -104,15 +114,18 @@ package struct SegmentElection: Hashable, Sendable {
       guard own.isReady, holder(among: others, at: now) == nil,
         !others.contains(where: { $1.status.isReady && $1.status.precedes(own, $0 < node) })
       else { return }
-      (isHolder, isAlone) = (true, false)
+      (isHolder, isAlone, readyAt) = (true, false, now + candidacy.timeout)
       issueToken(wallClock)
       firstToken = token
       return
     }
     let rivals = others.filter(\.1.status.isHolder)
-    if let (_, winner) = rivals.first(where: { $1.status.precedes(own, $0 < node) }) {
+    let winner = rivals.first { $1.status.precedes(own, $0 < node) }?.1
+    // Where heartbeats do not pass, only the leader can tell of another holder.
+    let isOverruled = isDeaf && vouched ?? node != node && vouchedAt >= readyAt
+    if winner != nil || isOverruled {
       // The higher token tells the winner, which may not have heard this host, to announce again.
-      let start = max(firstToken, winner.status.rank)
+      let start = max(firstToken, winner?.status.rank ?? 0)
       if hasAddress { issueToken(wallClock) } else { token = 0 }
       if hasAddress { overlap = min(start, token)...token }
       return resign(at: now)
@@ -147,7 +160,7 @@ package struct SegmentElection: Hashable, Sendable {
   }
 
   private mutating func issueToken(_ wallClock: UInt64) {
-    let clock = wallClock < SegmentView.tokenLimit / 2 ? wallClock : 0
+    let clock = wallClock < Self.lastClock ? wallClock : 0
     token = min(max(max(highestToken, candidacy.token) + 1, clock), SegmentView.tokenLimit - 1)
     (highestToken, announcement) = (token, announcement + 1)
   }
@@ -178,13 +191,18 @@ package struct SegmentElection: Hashable, Sendable {
   /// - Parameter hasAddress: false while a claim is in progress.
   package func view(hasAddress: Bool, at now: Instant) -> SegmentView {
     var view = SegmentView()
-    (view.token, view.isDeaf, view.overlap) = (isHolder ? token : highestToken, isDeaf, overlap)
+    (view.token, view.overlap) = (isHolder ? token : highestToken, overlap)
+    (view.hasHeard, view.isDeaf) = (hasHeard, isDeaf && now >= listenedAt)
     if isHolder {
       (view.holder, view.isHealthy) = (hasAddress ? node : nil, candidacy.fitness == .healthy)
+      view.isClaiming = !hasAddress
     } else {
+      // An order that was used before this process started is not pending.
+      if candidacy.orderedHolder == nil { view.token = max(highestToken, candidacy.token) }
       let others = live(at: now)
       view.holder = holder(among: others, at: now)
       view.isHealthy = view.holder.map { others[$0]?.status.fitness ?? .healthy } == .healthy
+      view.hasQuorum = view.holder.map { others[$0]?.status.isConfirmed ?? true } == true
     }
     return view
   }

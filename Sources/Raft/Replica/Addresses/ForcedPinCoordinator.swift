@@ -75,7 +75,7 @@ struct ForcedPinCoordinator: Sendable {
       else { continue }
       do throws(ClientError) {
         if request.address == nil, isReady, let preview {
-          request.address = try admit(call, query, preview, holder.elections, &node)
+          request.address = try admit(call, query, preview, holder, &node)
           request.token = preview.services.nextToken(at: preview.index, time: node.wallClock)
         } else if let address = request.address,
           try advance(&request, address, query, &holder, &node)
@@ -133,7 +133,7 @@ struct ForcedPinCoordinator: Sendable {
 
   private mutating func admit(
     _ call: ClientCall, _ query: ServiceAddressRequest, _ preview: AddressTablePreview,
-    _ elections: LocalElections, _ node: inout ReplicaState
+    _ holder: ServiceAddressHolder, _ node: inout ReplicaState
   ) throws(ClientError) -> IPAddress {
     guard node.core.isStateValid else { throw .corruptState }
     if let rejection = preview.rejection(of: call.request, by: call.caller) {
@@ -141,19 +141,32 @@ struct ForcedPinCoordinator: Sendable {
     }
     let all = preview.services.entries.values.map(\.service)
     switch query {
-    case .take(let name, _):
-      let index = try Self.index(of: name, in: all.map { ServiceAddressDefinition($0) })
-      guard elections.views[all[index].address] != nil else {
+    case .take(let name, let isTaken):
+      let service = all[try Self.index(of: name, in: all.map { ServiceAddressDefinition($0) })]
+      if let reason = Self.obstacle(to: isTaken, service, holder, node.settings.id) {
         throw .badRequest(
-          "node \(node.settings.id.number) takes no part in electing the holder of "
-            + "\(all[index].address): that needs the quorum optional, and a running vipguard on "
-            + "one of the address's undrained nodes; see `kvctl address move` and `pin --force`")
+          "node \(node.settings.id.number) cannot \(isTaken ? "take" : "release") "
+            + "\(service.address): \(reason)")
       }
-      return all[index].address
+      return service.address
     case .forcePin(let name, let isPinned):
-      return try admitPin(of: name, isPinned: isPinned, preview, elections, &node)
+      return try admitPin(of: name, isPinned: isPinned, preview, holder.elections, &node)
     case .overview, .report: throw .badRequest("the request does not concern one host")
     }
+  }
+
+  private static func obstacle(
+    to isTaken: Bool, _ service: ServiceAddress, _ holder: ServiceAddressHolder, _ node: NodeID
+  ) -> String? {
+    guard let view = holder.elections.views[service.address] else {
+      let reason =
+        service.options.isQuorumOptional
+        ? "the node is drained or not among its nodes, or vipguard is down" : "it needs a quorum"
+      return "\(reason); use `kvctl address move`, or without a quorum `kvctl address pin --force`"
+    }
+    guard view.holder != node else { return nil }
+    guard isTaken else { return "it is not the holder; see `kvctl address ls`" }
+    return holder.health(of: service.address).flatMap { $0.state == .failing ? $0.remark : nil }
   }
 
   private mutating func admitPin(

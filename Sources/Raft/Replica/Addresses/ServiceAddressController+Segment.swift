@@ -25,13 +25,17 @@ struct RecordedCandidacies: Sendable {
     return !entries.isEmpty || node.store.services.entries.contains { $1.roster != nil }
   }
 
-  func apply(to stored: [ServiceAddressEntry]) -> [ServiceAddressEntry] {
+  func apply(to stored: [ServiceAddressEntry], on node: NodeID) -> [ServiceAddressEntry] {
     guard isReplaying || isExcluded else { return stored }
+    // Without its roster, an assignment would pass for one that excludes other holders.
+    func delist(_ entry: inout ServiceAddressEntry) {
+      if entry.roster.take() != nil, entry.hold?.node == node { entry.hold = nil }
+    }
     var all = SortedMap(stored.map { ($0.service.address, $0) })
     all.removeAll { _, old in entries.contains { $1.service.conflicts(with: old.service) } }
-    all.updateAll { $1.roster = nil }
+    all.updateAll { delist(&$1) }
     for (address, entry) in entries { all[address] = entry }
-    if isExcluded { all.updateAll { $1.roster = nil } }
+    if isExcluded { all.updateAll { delist(&$1) } }
     return all.values
   }
 }
@@ -41,7 +45,8 @@ extension ServiceAddressController {
   /// The holders that have no contact with a leader, as far as this node can see.
   func holdersWithoutQuorum(_ node: ReplicaState) -> SortedMap<IPAddress, NodeID> {
     guard node.core.leader != nil else {
-      return SortedMap(views.compactMap { address, view in view.holder.map { (address, $0) } })
+      let heard = views.filter { !$1.hasQuorum }
+      return SortedMap(heard.compactMap { address, view in view.holder.map { (address, $0) } })
     }
     guard node.store.services.entries.contains(where: \.1.isOnSegment) else { return SortedMap() }
     let lines = overview(node)?.lines.filter(\.isWithoutQuorum) ?? []
@@ -54,7 +59,7 @@ extension ServiceAddressController {
     // A recorded candidacy's assignment is only a token.
     if line.entry.roster != nil, line.entry.hold?.number == 0 { line.entry.hold = nil }
     guard let view = views[line.entry.service.address] else { return }
-    let (id, hasLeader) = (node.settings.id, node.core.leader != nil)
+    let (id, hasLeader) = (node.settings.id, node.core.leader != nil || view.hasQuorum)
     if let overlap = view.overlap { line.entry.recordOverlap(of: id, overlap) }
     guard let holder = view.holder else {
       line.entry.end(at: node.wallClock)

@@ -80,7 +80,7 @@ struct ServiceAddressController: Sendable {
     commits.notifyOfAppliedEntries(&node)
     let entries = table.entries.values
     _ = candidacies.update(&node)
-    let local = candidacies.apply(to: forcedPins.entries(of: table))
+    let local = candidacies.apply(to: forcedPins.entries(of: table), on: node.settings.id)
     // Update even if this node serves no addresses: the leader may need every member's report.
     holder.update(local, at: node.now)
     scheduler.update(entries, index: node.store.appliedIndex, at: node.now)
@@ -135,7 +135,7 @@ struct ServiceAddressController: Sendable {
   /// other hosts serve them.
   func localOverview(_ node: ReplicaState) -> ServiceAddressOverview {
     let entries = forcedPins.loggedEntries ?? forcedPins.entries(of: node.store.services)
-    let lines = candidacies.apply(to: entries).map { entry in
+    let lines = candidacies.apply(to: entries, on: node.settings.id).map { entry in
       let address = entry.service.address
       var line = ServiceAddressOverview.AddressStatus(entry: entry, mayFail: 0)
       let here = "node \(node.settings.id.number)"
@@ -205,7 +205,12 @@ struct ServiceAddressController: Sendable {
         return false
       }
     }
+    // An elected holder keeps an address for a moment after the leader has assigned it elsewhere.
     return handover.isFinished(at: node.now)
+      && !holder.held.contains {
+        guard let entry = node.store.services.entries[$0], entry.isOnSegment else { return false }
+        return entry.hold?.node ?? node.settings.id != node.settings.id
+      }
   }
 
   func handoverTimeout(_ node: ReplicaState) -> TimeSpan {

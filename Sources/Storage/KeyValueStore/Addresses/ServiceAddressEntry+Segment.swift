@@ -14,7 +14,10 @@ extension ServiceAddressEntry {
       guard isOnSegment, hold?.number == replaced else { return }
       let now = min(time.milliseconds, SegmentView.tokenLimit) * 1000
       if let token = next.pinToken {
-        if hold?.node != next.node { show(next.node, token: min(token, now)) }
+        // A node with a new token after a restart has not held the address all along.
+        if hold?.node != next.node || hold?.runID != next.runID && hold?.token != token {
+          show(next.node, token: min(token, now))
+        }
         hold?.token = token
         hold?.isRevoked = false
         // A requested move stays pending until the hosts have carried it out.
