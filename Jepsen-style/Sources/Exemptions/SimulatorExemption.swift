@@ -10,6 +10,7 @@ package enum SimulatorExemption: String, Exemption {
 
   // Status and liveness of addresses.
   case containersFencedWithoutGuard, standbyGuardRanBriefly, backendChecksAfterOverlap
+  case modeChangeUnconfirmed
   case onlyWitnessSurvives, assignmentsExpireBesideWitness, witnessLeadsBesideDegradedNodes
   case firstTakeoverAwaitsDeadNode, pinnedHostDeclaredOff, forcedPinSuperseded, noStandbyNamed
   case loneSurvivorIsCorrupt, standbyBackoffAwaited
@@ -81,6 +82,7 @@ package enum SimulatorExemption: String, Exemption {
     case .containersFencedWithoutGuard: (8, 470, 16)
     case .standbyGuardRanBriefly: (8, 80, 16)
     case .backendChecksAfterOverlap: (8, 80, 16)
+    case .modeChangeUnconfirmed: (8, 80, 16)
     case .onlyWitnessSurvives: (8, 80, 16)
     case .assignmentsExpireBesideWitness: (8, 80, 16)
     case .witnessLeadsBesideDegradedNodes: (8, 80, 16)
@@ -165,6 +167,8 @@ package enum SimulatorExemption: String, Exemption {
     case .standbyGuardRanBriefly: "A standby's guard has responded between two freezes."
     case .backendChecksAfterOverlap:
       "Two holders under excessive drift misdirect the replies to backend checks."
+    case .modeChangeUnconfirmed:
+      "A host that has not learned that an address needs a quorum holds it beside another."
     case .onlyWitnessSurvives: "A witness holds no address."
     case .assignmentsExpireBesideWitness:
       "Only witnesses are left, and the dead holders' assignments expire."

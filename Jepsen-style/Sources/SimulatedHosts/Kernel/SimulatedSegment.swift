@@ -99,7 +99,6 @@ package final class SimulatedSegment {
 
   func broadcast(heartbeat: [UInt8], from sender: SimulatedKernel) {
     guard sender.isOnSegment else { return }
-    sender.framesSent += 1
     for kernel in kernels where kernel !== sender && kernel.isOnSegment {
       if kernel.context.random.chance(heartbeatLossPercent, in: 100) { continue }
       kernel.onEvent(.heartbeat(heartbeat, link: kernel.link.index))

@@ -22,6 +22,7 @@ package struct ElectionObserver {
     if hearing.count < 2 || singleAt[address] == nil { singleAt[address] = now }
     if !holders.isEmpty || !mustBeHeld || heldAt[address] == nil { heldAt[address] = now }
     if now > (singleAt[address] ?? now) + Limits.electionOverlap {
+      singleAt[address] = now
       let names = hearing.map(\.context.name).joined(separator: " and ")
       return "two holders that hear each other: \(address) on \(names)"
     }

@@ -51,12 +51,22 @@ extension SimulatedCluster {
       let mustBeHeld = !isHidden && nodes.contains { isHealthyCandidate($0, for: service) }
       // The leader vouches for a holder until its kvnode has missed its guard for 3 s.
       let gap = .seconds(3) + addressTiming.sublease * 2
-      if let violation = fleet?.elections.sample(
-        address, mustBeHeld: mustBeHeld, within: gap, at: now)
-      {
+      guard
+        let violation = fleet?.elections.sample(
+          address, mustBeHeld: mustBeHeld, within: gap, at: now)
+      else { continue }
+      if isHeldInBothModes(address) {
+        exempt(.modeChangeUnconfirmed)
+      } else {
         reportViolation(violation)
       }
     }
+  }
+
+  /// Only an ARP probe separates a lease from an election, and a host can fail to answer it.
+  private func isHeldInBothModes(_ address: IPAddress) -> Bool {
+    let replicas = fleet?.holders(of: address).compactMap { nodes[$0].process?.replica } ?? []
+    return replicas.count > 1 && replicas.contains { $0.addressOverlaps[address] == nil }
   }
 
   private func isHealthyCandidate(_ node: SimulatedNode, for service: ServiceAddress) -> Bool {
@@ -78,7 +88,8 @@ extension SimulatedCluster {
         nodes.allSatisfy({ !canServe($0.id) || entry.roster?.hosts.contains($0.id) == true })
       else { return false }
       let holder = node(hold.node)
-      let highest = fleet.hosts.map(\.programs.electedToken).max()
+      // A host that is down may have used a token that it could tell nobody.
+      let highest = nodes.filter { canServe($0.id) }.compactMap(\.host?.programs.electedToken).max()
       return fleet.holders(of: service.address) == [holder.nodeIndex]
         && fleet.isReachable(service.address)
         && entry.requestedHolder.map(canServe) != true

@@ -39,7 +39,7 @@ extension SwarmConfiguration {
     front.check?.probe = .program("check-edge")
     var balancer = LoadBalancerConfig(on: balanced.address, port: 80, isUDP: false)
     balancer.check = "tcp"
-    balancer.backends = Self.backends([201, 202], for: balancer, .v6)
+    balancer.backends = Self.backends([205, 206], for: balancer, .v6)
     (balanced.options.balancers, balanced.options.group) = ([balancer], [Self.address(133, .v4)])
     (front.options.isQuorumOptional, balanced.options.isQuorumOptional) = (true, true)
     return [front, balanced]

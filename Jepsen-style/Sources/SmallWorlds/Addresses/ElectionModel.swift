@@ -49,6 +49,9 @@ struct ElectionModel: TimedModel {
   private var excusedAt = Instant(nanoseconds: 0)
   /// The holder, while no fault has given a reason to replace it.
   private var rightful: Int?
+  /// The target of an order, if that is the only fault so far.
+  private var ordered: Int?
+  private var hasFault = false
   private var hasIsolated = false
   private var hasLostFrames = false
 
@@ -74,7 +77,8 @@ struct ElectionModel: TimedModel {
   }
 
   mutating func inject(_ fault: Fault) {
-    excusedAt = now
+    (excusedAt, ordered) = (now, nil)
+    defer { hasFault = true }
     var harmed: Int?
     switch fault {
     case .powerOff(let index): (hosts[index].election, harmed) = (nil, index)
@@ -94,6 +98,7 @@ struct ElectionModel: TimedModel {
     case .loseNode(let index): (hosts[index].candidacy.fitness, harmed) = (.doubtful, index)
     case .leave(let index): (hosts[index].candidacy.isLeaving, harmed) = (true, index)
     case .order(let index):
+      if !hasFault { ordered = index }
       hosts[index].candidacy.token = max(highestToken + 1, now.nanoseconds / 1000)
       (hosts[index].candidacy.orderedHolder, harmed) = (hosts[index].node, rightful)
     case .toggleQuorum: hasQuorum.toggle()
@@ -115,6 +120,9 @@ struct ElectionModel: TimedModel {
     let isBest = own.fitness == .healthy && !own.isLeaving
     guard isBest || !candidates.contains(where: { $0.candidacy.fitness == .healthy }) else {
       throw ModelCheckViolation("healthy holder: host \(index) stays beside a healthy standby")
+    }
+    if let ordered, index != ordered {
+      throw ModelCheckViolation("orders: host \(index) holds the address, and not host \(ordered)")
     }
     guard neighbor == index else { throw ModelCheckViolation("clients follow: one does not") }
     guard hosts.allSatisfy({ $0.election?.token ?? 0 <= hosts[index].election?.token ?? 0 }) else {
