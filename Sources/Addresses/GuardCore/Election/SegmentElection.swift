@@ -19,7 +19,7 @@ package struct SegmentElection: Hashable, Sendable {
 
   package var candidacy: Candidacy
   package private(set) var isHolder = false
-  /// The fencing token of this host's latest hold.
+  /// The fencing token of this host's latest hold, or a later one that its kvnode knows.
   package private(set) var token: UInt64 = 0
   /// Changes whenever the holder must announce the address, because clients may have missed that.
   package private(set) var announcement: UInt64 = 0
@@ -108,6 +108,10 @@ package struct SegmentElection: Hashable, Sendable {
     // After a pause of this process, the others must have time to respond.
     if now > steppedAt + quietTime { readyAt = max(readyAt, now + quietTime) }
     steppedAt = now
+    // The holder must also outdo a token that was used before this election began.
+    if !isHolder, candidacy.orderedHolder == nil {
+      (token, highestToken) = (max(token, candidacy.token), max(highestToken, candidacy.token))
+    }
     guard candidacy.fitness != .unable else { return resign(at: now) }
     let (others, own) = (live(at: now), status(at: now))
     guard isHolder else {
@@ -197,8 +201,6 @@ package struct SegmentElection: Hashable, Sendable {
       (view.holder, view.isHealthy) = (hasAddress ? node : nil, candidacy.fitness == .healthy)
       view.isClaiming = !hasAddress
     } else {
-      // An order that was used before this process started is not pending.
-      if candidacy.orderedHolder == nil { view.token = max(highestToken, candidacy.token) }
       let others = live(at: now)
       view.holder = holder(among: others, at: now)
       view.isHealthy = view.holder.map { others[$0]?.status.fitness ?? .healthy } == .healthy
