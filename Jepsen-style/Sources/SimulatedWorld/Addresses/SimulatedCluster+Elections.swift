@@ -1,6 +1,7 @@
 internal import AddressOwnership
 internal import ClientProtocol
 internal import Determinism
+internal import Exemptions
 internal import Faults
 internal import KeyValueStore
 internal import NetworkTypes
