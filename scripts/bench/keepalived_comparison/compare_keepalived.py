@@ -27,7 +27,9 @@ _MANY = 256
 
 
 @contextlib.contextmanager
-def quoin_site(options: Options, name: str, size: int, version: int) -> Iterator[tuple[Site, Quoin]]:
+def quoin_site(
+    options: Options, name: str, size: int, version: int
+) -> Iterator[tuple[Site, Quoin]]:
     site = Site(size, version)
     # This process calls the nodes over the peer network.
     run("ip", "address", "add", "10.7.0.254/24", "dev", "peers")
@@ -138,7 +140,8 @@ def soak(options: Options, has_quorum: bool) -> int:
             logs = [guard.output() for guard in quoin.cluster.guards]
             time.sleep(options.seconds or 1800)
             # The logs also show a hold that ended too briefly for the client to notice.
-            later = [g.output()[len(old) :] for g, old in zip(quoin.cluster.guards, logs, strict=True)]
+            pairs = zip(quoin.cluster.guards, logs, strict=True)
+            later = [guard.output()[len(old) :] for guard, old in pairs]
             return "".join(later).count("holds the address")
 
 

@@ -1,6 +1,7 @@
 """Hosts with a clients' segment and a peer network, their service, and a client that watches it."""
 
 import contextlib
+import itertools
 import pathlib
 import selectors
 import socket
@@ -176,7 +177,7 @@ class Site:
 
     def moves(self, since: float) -> int:
         numbers = [number for when, number in self.replies if when >= since]
-        return sum(a != b for a, b in zip(numbers, numbers[1:], strict=False))
+        return sum(a != b for a, b in itertools.pairwise(numbers))
 
     def time_to_successor(self, holder: Host, since: float) -> float:
         def first() -> float | None:

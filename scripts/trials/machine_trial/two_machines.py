@@ -75,7 +75,8 @@ class TwoMachinesDrill:
     def _move_to_guest(self) -> None:
         def has_standby() -> bool:
             try:
-                return bool(self._cluster.call(1, "GET", "/v1/addresses")["addresses"][0]["may_fail"])
+                listing = self._cluster.call(1, "GET", "/v1/addresses")
+                return bool(listing["addresses"][0]["may_fail"])
             except OSError:
                 return False
 
