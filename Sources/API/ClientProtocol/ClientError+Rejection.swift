@@ -50,10 +50,7 @@ extension ClientError {
       case .serviceNeedsNoQuorum: (.badRequest, Self.serviceNeedsNoQuorum)
       case .addressChangedOrReleasing: (.compareFailed, Self.addressChangedOrReleasing)
       case .tooManyServices(let limit):
-        (
-          .badRequest,
-          "the limit of \(limit) service addresses or balancers is reached: remove one first"
-        )
+        (.badRequest, "the limit of \(limit) \(Self.servicesLimitReached)")
       case .notSignedIn:
         (.unauthenticated, "authentication is required; use `kvctl login` or `curl -u NAME`")
       case .signInAgain:
@@ -74,6 +71,10 @@ extension ClientError {
     self.init(
       code, message, outcome: Self.outcome(of: rejection), retryable: rejection.isTemporary,
       cause: cause)
+  }
+
+  private static var servicesLimitReached: String {
+    "service addresses or balancers is reached: remove one first"
   }
 
   /// Returns whether the write in a rejected request is known to have been applied.

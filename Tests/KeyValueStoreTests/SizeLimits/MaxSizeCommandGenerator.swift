@@ -175,8 +175,7 @@ struct MaxSizeCommandGenerator {
     case .addRole: return [.auth([.addRole(Self.name("\(random.next())"))])]
     case .removeRole: return addUserAndRole + [.auth([.removeRole(role)])]
     case .permit: return addUserAndRole + [permit]
-    case .forbid:
-      return addUserAndRole + [permit, .auth([.forbid(role: role, permission.range)])]
+    case .forbid: return addUserAndRole + [permit, .auth([.forbid(role: role, permission.range)])]
     }
   }
 

@@ -7,7 +7,7 @@ internal import RaftTypes
 
 /// This host's part in electing the holder of one address (decision 102).
 struct ElectionProgress: Sendable {
-  /// True while vipguard may be a candidate. It then decides on the hold, which kvnode only follows.
+  /// True while vipguard may be a candidate. It then decides on the hold, and kvnode follows.
   var isActive = false
   /// The previous process's definition, until the replica provides one.
   var inherited: ServiceAddress?
@@ -163,8 +163,8 @@ extension HostedAddress {
     }
   }
 
-  /// What the next process needs to stand without a quorum. A host that receives no heartbeats would
-  /// take the address at every boot.
+  /// What the next process needs to stand without a quorum. A host that receives no heartbeats
+  /// would take the address at every boot.
   private var marker: PinMarker? {
     guard isListed, trustsSilence, let service = entry?.service else { return nil }
     return PinMarker(candidateFor: service, token: election.highestToken)

@@ -188,7 +188,7 @@ package final class RestartTurn {
         return .busy("node \(other.number) has the turn")
       }
       guard case .granted = result, lease == nil else { return result }
-      // Each request would wait for its timeout, which is nearly as long as the node's slot is open.
+      // Each request would wait for its timeout, which lasts nearly as long as the node's slot.
       if areDisksFull, let lastingError {
         return try await attemptByClock(because: lastingError, insisting: insisting)
       }

@@ -22,7 +22,7 @@ struct AddressUnpinCommand: AsyncParsableCommand {
   @Argument(help: AddressCommand.nameHelp) var address: String
   @Option(
     help: ArgumentHelp(
-      "Confirm that this node's host is switched off. If it is not, two hosts may serve the address.",
+      "Confirm that this node's host is switched off. Otherwise two hosts may serve the address.",
       valueName: "id"))
   var hostIsOff: NodeIDArgument?
   @Flag(help: "Release the address and stop its unit on this node, which has no quorum.")

@@ -17,7 +17,7 @@ struct BalancerRelay: Sendable {
   private var records = SortedMap<IPAddress, Record>()
 
   /// Handles an update from the address's holder, and sends it to the peers if that is this node.
-  /// - Parameter elected: the holder that this host knows from the segment, which the table may not.
+  /// - Parameter elected: the holder that this host hears, which the table may not show.
   mutating func handle(
     _ update: BalancerUpdate, from sender: NodeID, elected: NodeID?, _ node: inout ReplicaState
   ) {
